@@ -120,7 +120,7 @@ func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
 		return node.Info{}, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // it holds only the dry run's chain data
-	program := e.start.Program
+	program := e.nodePreview.Program
 	program.Args = []string{"--genesis-json", e.origin.Genesis}
 	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})
 }

@@ -27,8 +27,8 @@ func (e *exam) checkSpace() {
 	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(fsutil.NearestExisting(dir), st) }
 	l, home := e.checkFor("disk space", ""), e.cfg.Manager.Home
 	var spaces []node.Space
-	if e.start != nil {
-		spaces = e.start.Spaces(statfs)
+	if e.nodePreview != nil {
+		spaces = e.nodePreview.Spaces(statfs)
 	}
 	if e.cfg.HasNode() && len(spaces) == 0 {
 		l.unknown("nodeos' data folders are unknown or cannot be read")
@@ -63,7 +63,7 @@ func (e *exam) checkSpace() {
 
 func (e *exam) checkNodeSpace(s node.Space) {
 	const fix = "free some space, or move node.data_dir to a larger disk"
-	l, layout := e.checkFor("disk space", ""), e.start.Layout()
+	l, layout := e.checkFor("disk space", ""), e.nodePreview.Layout()
 	var state unix.Stat_t
 	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
 		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // if the file is missing, copySize is 0

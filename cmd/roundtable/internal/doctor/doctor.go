@@ -46,8 +46,8 @@ type exam struct {
 	Options
 	checks []Check
 
-	cfg     *config.Config
-	invalid []string // config.toml keys that have a problem
+	cfg         *config.Config
+	invalidKeys []string // config.toml keys that have a problem
 
 	running bool           // a manager is running in the home
 	cluster *wire.Overview // as this or another member sees it; nil if none answered
@@ -56,14 +56,14 @@ type exam struct {
 	jobs    []wire.Job
 	jobsErr error // why the cluster's jobs are not known
 
-	start        *nodeupdate.Preview // nil if the node's configuration cannot be built
+	nodePreview  *nodeupdate.Preview // nil if the node's configuration cannot be built
 	origin       nodebackup.Origin
 	originErr    error    // why the node has no data to start from
 	dryRunPassed bool     // nodeos started in a dry run
 	keys         []string // the signer's public keys
 	chain        chainView
 
-	binaryTrusted bool // mayRun has accepted the nodeos binary
+	binaryTrusted bool // checkBinaryTrusted has accepted the nodeos binary
 }
 
 // Examine runs all checks that apply to the member's role. If ctx is canceled, the report is meaningless.
@@ -137,7 +137,7 @@ func (e *exam) checkConfig() {
 		e.checkFor("config", "").ok("%s is valid", file)
 	}
 	for _, p := range config.Problems(err) {
-		e.invalid = append(e.invalid, p.Key)
+		e.invalidKeys = append(e.invalidKeys, p.Key)
 		detail := p.Message
 		if p.File != file || p.Key == "" {
 			detail = p.File + ": " + detail
@@ -151,7 +151,7 @@ func (e *exam) checkConfig() {
 
 // skipIfInvalid marks a check as unknown if a key that it needs is invalid.
 func (e *exam) skipIfInvalid(l line, keys ...string) bool {
-	i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(e.invalid, key) })
+	i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(e.invalidKeys, key) })
 	if i >= 0 {
 		l.unknown("it needs a valid %s", keys[i])
 	}

@@ -30,8 +30,8 @@ func (e *exam) dirsToWrite() []string {
 	if dir := localPath(c.Reader.Store, "file"); c.Manager.Reader && dir != "" {
 		dirs = append(dirs, dir)
 	}
-	if e.start != nil {
-		l := e.start.Layout()
+	if e.nodePreview != nil {
+		l := e.nodePreview.Layout()
 		dirs = append(dirs, l.Blocks, l.State, l.Snapshots, l.Finalizers)
 	}
 	return dirs
@@ -52,8 +52,8 @@ func (e *exam) filesToRead() []string {
 	} else if c.MaySign() {
 		files = append(files, c.Signer.KeyFile)
 	}
-	if e.start != nil {
-		program, _ := exec.LookPath(e.start.Program.Path) // a missing binary is reported elsewhere
+	if e.nodePreview != nil {
+		program, _ := exec.LookPath(e.nodePreview.Program.Path) // a missing binary is reported elsewhere
 		others = append(others, program)
 	}
 	for _, name := range c.Backup.RepositoryNames() {
@@ -84,8 +84,8 @@ func userName() string {
 func (e *exam) checkPermissions() {
 	writes := e.dirsToWrite()
 	inner := []string{e.cfg.RaftDir()}
-	if e.start != nil {
-		l := e.start.Layout()
+	if e.nodePreview != nil {
+		l := e.nodePreview.Layout()
 		inner = append(inner, e.cfg.Node.ConfigDir, l.Blocks, filepath.Join(l.Blocks, "reversible"), l.State, l.Finalizers)
 	}
 	for _, dir := range inner {

@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-func (l line) verdict(v manager.Verdict) {
+func (l line) addVerdict(v manager.Verdict) {
 	switch {
 	case v.Problem != "":
 		l.fail(v.Hint, "%s", v.Problem)
@@ -38,7 +38,7 @@ func (e *exam) checkJobs(ctx context.Context) {
 		api = e.chain.api
 	}
 	for _, v := range manager.CheckJobs(ctx, e.cfg, api, e.keys, e.actionJobsWithoutFile()) {
-		e.checkFor("job", v.Subject).verdict(v)
+		e.checkFor("job", v.Subject).addVerdict(v)
 	}
 }
 
@@ -86,7 +86,7 @@ func (e *exam) checkLastResort(ctx context.Context) {
 	if v.Problem == "" && v.Warning == "" && e.awaitsReload("last_resort") {
 		v.Warning, v.Hint = "the running manager does not have these settings yet", "roundtable reload"
 	}
-	l.verdict(v)
+	l.addVerdict(v)
 }
 
 // awaitsReload reports whether the running manager has yet to apply a section of config.toml.

@@ -107,8 +107,8 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 
 func (e *exam) checkFinalizer(ctx context.Context) {
 	var keys []string
-	if e.start != nil {
-		keys = e.start.BLSKeys
+	if e.nodePreview != nil {
+		keys = e.nodePreview.BLSKeys
 	}
 	if len(keys) > 0 {
 		e.checkFinalizerKeys()
@@ -127,7 +127,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	case !canCheck:
 		l.fail("report this as a bug", "a finalizer of type %T cannot be checked", finalizer)
 		return
-	case e.start == nil:
+	case e.nodePreview == nil:
 		l.unknown("nodeos' configuration is invalid")
 		return
 	case len(keys) == 0:
@@ -174,9 +174,9 @@ func (e *exam) registerCommand(key string) string {
 // checkFinalizerKeys checks that no other node votes with this node's keys.
 func (e *exam) checkFinalizerKeys() {
 	l := e.checkFor("finalizer key", "")
-	for _, key := range e.start.BLSKeys {
+	for _, key := range e.nodePreview.BLSKeys {
 		if finalizerkey.StandingOf(e.cfg.Manager.Home, key) == finalizerkey.Taken {
-			l.fail(finalizerkey.TakenHint(e.cfg.Manager.Home, key, e.start.BLSKeys),
+			l.fail(finalizerkey.TakenHint(e.cfg.Manager.Home, key, e.nodePreview.BLSKeys),
 				"another node has voted with %s..., so this one runs without it", finalizerkey.Short(key))
 			return
 		}
@@ -193,16 +193,16 @@ func (e *exam) checkFinalizerKeys() {
 			}
 		}
 	}
-	if err := e.start.CheckFinalizerKeys(others); err != nil {
+	if err := e.nodePreview.CheckFinalizerKeys(others); err != nil {
 		l.failWith(err, "")
 		return
 	}
-	for _, key := range e.start.BLSKeys {
+	for _, key := range e.nodePreview.BLSKeys {
 		runs := slices.Contains(e.cluster.FinalizerKeys[e.cfg.Manager.ID], key)
 		if !runs && !finalizerkey.StandingOf(e.cfg.Manager.Home, key).Usable() {
 			l.unknown("the node will get %s... once the chain shows that no other node votes with it", finalizerkey.Short(key))
 			return
 		}
 	}
-	l.ok("no other member has reported %.24s...", e.start.BLSKeys[0])
+	l.ok("no other member has reported %.24s...", e.nodePreview.BLSKeys[0])
 }

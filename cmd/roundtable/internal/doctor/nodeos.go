@@ -26,7 +26,7 @@ func (e *exam) previewStart() error {
 	if err != nil {
 		return err
 	}
-	e.start = &start
+	e.nodePreview = &start
 	e.origin, e.originErr = nodebackup.PreviewOrigin(e.cfg, start.Setup)
 	return nil
 }
@@ -49,9 +49,9 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	case !e.nodeIsDown():
 		e.checkRunningNodeos(program, settings)
 		e.checkNextProgram(ctx, program)
-	case e.start == nil:
+	case e.nodePreview == nil:
 		program.unknown("the configuration is invalid")
-	case e.mayRun(program) && e.checkProgram(ctx, program):
+	case e.checkBinaryTrusted(program) && e.checkProgram(ctx, program):
 		e.dryRun(ctx, settings)
 	default:
 		settings.unknown("nodeos cannot be run")
@@ -60,17 +60,17 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	e.checkRecovery(ctx)
 }
 
-// mayRun reports whether the nodeos binary exists and no other user could have replaced it.
-func (e *exam) mayRun(l line) bool {
+// checkBinaryTrusted reports whether the nodeos binary exists and no other user could have replaced it.
+func (e *exam) checkBinaryTrusted(l line) bool {
 	if e.skipIfInvalid(l, "node.path", "manager.home", "node.config_template") {
 		return false
 	}
-	if slices.Contains(e.invalid, "") {
+	if slices.Contains(e.invalidKeys, "") {
 		l.unknown("other users can modify config.toml")
 		return false
 	}
-	open, found := errors.AsType[*security.OpenError](e.cfg.CheckProgram(e.start.Program.Path))
-	if found && strings.Contains(e.start.Program.Path, "/") {
+	open, found := errors.AsType[*security.OpenError](e.cfg.CheckProgram(e.nodePreview.Program.Path))
+	if found && strings.Contains(e.nodePreview.Program.Path, "/") {
 		l.failWith(open, open.Hint)
 		return false
 	}
@@ -82,16 +82,16 @@ const programFix = "install a tested nodeos, or correct node.path: see reference
 
 // checkNextProgram checks the binary that the node will run next, since a package may have replaced it.
 func (e *exam) checkNextProgram(ctx context.Context, l line) {
-	if e.start == nil || !e.cfg.MaySign() || !e.mayRun(l) {
+	if e.nodePreview == nil || !e.cfg.MaySign() || !e.checkBinaryTrusted(l) {
 		return
 	}
-	warnings, err := e.Host.CheckProgram(ctx, e.start.Program)
+	warnings, err := e.Host.CheckProgram(ctx, e.nodePreview.Program)
 	if errors.Is(err, node.ErrGateUnsupported) {
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
 	} else if err != nil && e.programIsReplaced() { // an unchanged binary is known to start
 		l.unknown("%v", err)
 	}
-	warnAboutBinary(l, e.start.Program.Path, warnings)
+	warnAboutBinary(l, e.nodePreview.Program.Path, warnings)
 }
 
 func (e *exam) programIsReplaced() bool {
@@ -122,7 +122,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 			self.NodeVersion, self.Reason)
 	}
 	switch {
-	case e.start == nil:
+	case e.nodePreview == nil:
 	case self.Node != "running" || self.Home == nil:
 		settings.unknown("nodeos has not started with this configuration yet")
 	case self.Home.Offers != "" && self.Home.Offers != self.Home.RunsConfig:
@@ -134,7 +134,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 
 // checkProgram reports whether nodeos can run on this host.
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
-	p := e.start.Program
+	p := e.nodePreview.Program
 	name := p.Path
 	// ReadVersion fails for builds that have no version or need node.env, so rely on the dry runs.
 	version, versionErr := node.ReadVersion(ctx, p.Path)
@@ -166,7 +166,7 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 }
 
 func (e *exam) dryRun(ctx context.Context, l line) {
-	r := attach.Rehearsal{Program: e.start.Program, Template: e.start.Template, DataDir: e.start.DataDir}
+	r := attach.Rehearsal{Program: e.nodePreview.Program, Template: e.nodePreview.Template, DataDir: e.nodePreview.DataDir}
 	r.Program.Args = e.origin.Args
 	if e.cfg.MaySign() {
 		r.Producers = e.cfg.Node.Producers
@@ -180,9 +180,9 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 		l.failWith(err, "")
 	case err != nil:
 		l.unknown("dry run of nodeos: %v", err)
-	case len(e.start.Notes) > 0:
+	case len(e.nodePreview.Notes) > 0:
 		l.ok("nodeos starts with this configuration on an empty chain; overridden: %s",
-			strings.Join(e.start.Notes, "; "))
+			strings.Join(e.nodePreview.Notes, "; "))
 	default:
 		l.ok("nodeos starts with this configuration on an empty chain")
 	}
@@ -203,12 +203,12 @@ const (
 func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 	file := e.origin.File
 	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&
-		e.binaryTrusted && node.IsLeap5(ctx, e.start.Program)
+		e.binaryTrusted && node.IsLeap5(ctx, e.nodePreview.Program)
 }
 
 func (e *exam) checkData(ctx context.Context) {
 	l, o := e.checkFor("chain data", ""), e.origin
-	if e.start == nil {
+	if e.nodePreview == nil {
 		l.unknown("nodeos' configuration is invalid")
 		return
 	}
@@ -244,13 +244,13 @@ func (e *exam) checkData(ctx context.Context) {
 		l.unknown("the node is starting or stopping, or its manager does not answer")
 		return
 	}
-	switch user := e.start.InUse(); {
+	switch user := e.nodePreview.InUse(); {
 	case user != "":
 		l.fail("stop that nodeos, or bring it into the cluster with roundtable attach", "%s", user)
 	case e.originErr != nil:
 		message, advice := hint.Split(e.originErr)
 		l.fail(cmp.Or(advice, "set a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
-			"state into "+e.start.DataDir), "%s", message)
+			"state into "+e.nodePreview.DataDir), "%s", message)
 	case e.isSpringSnapshotForLeap(ctx):
 		if o.File == e.cfg.Bootstrap.Snapshot || slices.Contains(o.OneOffs, "--snapshot") {
 			l.fail(leapSnapshotFix, springSnapshotMessage, o.Text)
