@@ -76,7 +76,7 @@ func createAll(host Host, opts Options) error {
 		}
 	}
 	for _, m := range missing {
-		if err := m.complete(); err != nil {
+		if err := m.finishHome(); err != nil {
 			return err
 		}
 		host.printf("%s is the home of %s, which the other members reach at %s.", m.home, m.id, m.advertise)

@@ -40,7 +40,7 @@ func Found(host Host, opts Options) error {
 	if err != nil {
 		return err
 	}
-	if err := m.complete(); err != nil {
+	if err := m.finishHome(); err != nil {
 		return err
 	}
 	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.",

@@ -79,8 +79,8 @@ func (m homeSpec) check() error {
 	return errors.Join(bad...)
 }
 
-// complete creates the rest of the home. config.toml is written last, to mark completion.
-func (m homeSpec) complete() error {
+// finishHome creates the rest of the home. config.toml is written last, to mark completion.
+func (m homeSpec) finishHome() error {
 	if !m.witness {
 		if err := nodeupdate.LayOut(m.home); err != nil {
 			return err

@@ -83,7 +83,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err := files.Put(issued, []byte(joined.GossipKey)); err != nil {
 		return err
 	}
-	if err := m.complete(); err != nil {
+	if err := m.finishHome(); err != nil {
 		return err
 	}
 	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
