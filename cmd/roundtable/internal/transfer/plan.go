@@ -28,14 +28,14 @@ type Plan struct {
 	Warnings []string `json:"warnings,omitempty"` // to be shown before Apply
 	Kept     string   `json:"kept,omitempty"`     // backup folder for the files Apply replaced
 
-	config   *config.Config
-	original []byte            // config.toml
-	text     []byte            // config.toml after the import
-	values   map[string][]byte // the expected value of each imported key
-	fileOf   map[string]string // the file to write for each config key
-	claimed  map[string][]byte // the content of each imported file, changed or not
-	files    []file            // the files to write, relative to the home
-	newer    []file            // job files skipped because this host's are newer
+	config        *config.Config
+	original      []byte            // config.toml
+	text          []byte            // config.toml after the import
+	values        map[string][]byte // the expected value of each imported key
+	fileOf        map[string]string // the file to write for each config key
+	importedFiles map[string][]byte // the content of each imported file, changed or not
+	files         []file            // the files to write, relative to the home
+	newer         []file            // job files skipped because this host's are newer
 
 	hasBackups func(repository string) bool
 }
@@ -60,7 +60,7 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	}
 	p := &Plan{
 		From: b.Member, Changes: []Change{}, config: c, original: text, text: text, hasBackups: hasBackups,
-		values: map[string][]byte{}, fileOf: map[string]string{}, claimed: map[string][]byte{},
+		values: map[string][]byte{}, fileOf: map[string]string{}, importedFiles: map[string][]byte{},
 	}
 	if err := p.addSettings(b); err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (p *Plan) warnAboutExtraJobs() {
 	}
 	for _, path := range paths {
 		name, inHome := within(p.config.Manager.Home, path)
-		if _, imported := p.claimed[name]; inHome && !imported && filepath.Ext(name) == ".toml" {
+		if _, imported := p.importedFiles[name]; inHome && !imported && filepath.Ext(name) == ".toml" {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is not on %s, and its job keeps running; "+
 				"if it was renamed or removed there, delete it here", name, p.From))
 		}

@@ -87,8 +87,8 @@ func (p *Plan) addFile(f file) error {
 		return hint.With(err, "rename the file on one of the hosts")
 	}
 	path := filepath.Join(p.config.Manager.Home, f.Path)
-	_, duplicate := p.claimed[f.Path]
-	if p.claimed[f.Path] = f.Content; duplicate || hasContent(path, f) {
+	_, duplicate := p.importedFiles[f.Path]
+	if p.importedFiles[f.Path] = f.Content; duplicate || hasContent(path, f) {
 		return nil
 	}
 	change := Change{Action: "replace", Subject: f.Path}
@@ -133,7 +133,7 @@ func (p *Plan) checkJobsComplete() error {
 // checkDestination rejects a path that leaves the home, or that this host uses for something else.
 func (p *Plan) checkDestination(f file) error {
 	path := filepath.Join(p.config.Manager.Home, f.Path)
-	switch other, claimed := p.claimed[f.Path]; {
+	switch other, claimed := p.importedFiles[f.Path]; {
 	case !filepath.IsLocal(f.Path):
 		return fmt.Errorf("%q is outside the home", f.Path)
 	case claimed && !bytes.Equal(other, f.Content):
