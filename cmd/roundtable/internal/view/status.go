@@ -84,7 +84,7 @@ func holderLine(o wire.Overview) string {
 		}
 		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
 	}
-	return holder(o.Lease, o.At)
+	return holderText(o.Lease, o.At)
 }
 
 // nameWithHost returns a member's ID, followed by its host if that is known and differs.
@@ -97,8 +97,8 @@ func nameWithHost(members []wire.Member, id string) string {
 	return id
 }
 
-// holder describes who may sign and since when. If no member may sign, the alerts explain why.
-func holder(l wire.Lease, now string) string {
+// holderText describes who may sign and since when. If no member may sign, the alerts explain why.
+func holderText(l wire.Lease, now string) string {
 	switch {
 	case l.Yielded != nil && l.Epoch > 0 && (l.Released || l.SlotsLeft < 0):
 		return outsideNodeText(l.Yielded)

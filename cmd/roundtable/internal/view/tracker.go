@@ -53,7 +53,7 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 			t.steps = i + 1
 		}
 		for _, part := range step.Parts {
-			t.part(p, partKey{i, part.Member}, step, part, now)
+			t.printPart(p, partKey{i, part.Member}, step, part, now)
 		}
 	}
 	waiting := o.Outcome == fsm.Running && o.Reason != ""
@@ -72,8 +72,8 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 	}
 }
 
-// part prints a part's result immediately, and its progress periodically.
-func (t *Tracker) part(p *term.Progress, key partKey, step wire.Step, part wire.Part, now time.Time) {
+// printPart prints a part's result immediately, and its progress periodically.
+func (t *Tracker) printPart(p *term.Progress, key partKey, step wire.Step, part wire.Part, now time.Time) {
 	text := partLine(part)
 	if part.Fault != "" && step.Name == fsm.StepStage { // the reason is printed once, with the outcome
 		text = "failed"
