@@ -22,9 +22,9 @@ const (
 
 // checkRetention rejects options that both prune and split the log.
 func (o *options) checkRetention() error {
-	splits := o.set("blocks-retained-dir") || o.set("blocks-archive-dir") || o.set("blocks-log-stride") ||
-		o.set("max-retained-block-files")
-	if splits && o.set("block-log-retain-blocks") {
+	splits := o.isSet("blocks-retained-dir") || o.isSet("blocks-archive-dir") || o.isSet("blocks-log-stride") ||
+		o.isSet("max-retained-block-files")
+	if splits && o.isSet("block-log-retain-blocks") {
 		return configError("block-log-retain-blocks conflicts with the options that split the log: "+
 			"blocks-log-stride, blocks-retained-dir, max-retained-block-files, blocks-archive-dir", "", chainSite(701))
 	}

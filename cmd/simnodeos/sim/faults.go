@@ -15,7 +15,7 @@ func (c exitCode) Error() string { return "exit code " + strconv.Itoa(int(c)) }
 // with, or nil.
 func (o *options) exitAtStart() error {
 	const name = "sim-exit-at-start"
-	if !o.set(name) {
+	if !o.isSet(name) {
 		return nil
 	}
 	switch code := o.num(name); code {

@@ -31,7 +31,7 @@ var builtins = func() (all []feature) {
 	return all
 }()
 
-func (f feature) preactivated() bool { return !strings.HasPrefix(f.enabled, "without") }
+func (f feature) needsPreactivation() bool { return !strings.HasPrefix(f.enabled, "without") }
 
 func (f feature) dependencies() string {
 	quoted := make([]string, len(f.needs))
@@ -41,15 +41,15 @@ func (f feature) dependencies() string {
 	return "[" + strings.Join(quoted, ",") + "]"
 }
 
-// features writes the protocol feature files and their log lines.
-func (n *Node) features() error {
+// initFeatures writes the protocol feature files and their log lines.
+func (n *Node) initFeatures() error {
 	dir := n.opts.path(n.opts.configDir, n.opts.get("protocol-features-dir"))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, f := range builtins {
 		at := 921
-		if !f.preactivated() {
+		if !f.needsPreactivation() {
 			at = 934
 		}
 		n.logInfo(site{"protocol_feature_manag", at, "operator()"}, "Support for builtin protocol feature '%s' (with digest of '%s') is enabled %s", f.name, f.digest, f.enabled)
@@ -60,7 +60,7 @@ func (n *Node) features() error {
 		text := fmt.Sprintf("{\n  \"protocol_feature_type\": \"builtin\",\n  \"dependencies\": %s,\n  \"description_digest\": %q,\n"+
 			"  \"subjective_restrictions\": {\n    \"enabled\": true,\n    \"preactivation_required\": %t,\n"+
 			"    \"earliest_allowed_activation_time\": \"1970-01-01T00:00:00.000\"\n  },\n  \"builtin_feature_codename\": %q\n}\n",
-			f.dependencies(), f.description, f.preactivated(), f.name)
+			f.dependencies(), f.description, f.needsPreactivation(), f.name)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			return err
 		}

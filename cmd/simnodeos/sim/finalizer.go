@@ -21,7 +21,7 @@ import (
 // restores leave the file alone.
 type safetyFile struct {
 	path    string
-	own     []string
+	ownKeys []string
 	always  bool
 	records map[string][]byte // keyed by the 96-byte form of the key
 }
@@ -88,7 +88,7 @@ func (s *safetyFile) vote(n *node, votes []vote) error {
 	if s == nil || !s.always && len(votes) == 0 {
 		return nil
 	}
-	for _, key := range s.own {
+	for _, key := range s.ownKeys {
 		at := safetyKeyOf(key)
 		if s.records[at] == nil {
 			s.records[at] = make([]byte, safetyRecordSize)

@@ -81,8 +81,8 @@ func (c contractState) refusal(name, key string) string {
 	return ""
 }
 
-// due reports whether a line is a proposal that takes effect once the given block is certified.
-func due(words []string, certified uint32) bool {
+// isDueProposal reports whether a line is a proposal that takes effect once the given block is certified.
+func isDueProposal(words []string, certified uint32) bool {
 	if words[0] != "+proposed" || len(words) != 4 {
 		return false
 	}
@@ -93,7 +93,7 @@ func due(words []string, certified uint32) bool {
 // promoted returns the state with all due proposals applied to the policy.
 func (c contractState) promoted(certified uint32) (next contractState) {
 	for _, words := range c {
-		if !due(words, certified) {
+		if !isDueProposal(words, certified) {
 			next = append(next, words)
 			continue
 		}
@@ -126,7 +126,7 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 
 // promote activates the proposed keys that were waiting for a certificate. f.mu must be held.
 func (f *finalizers) promote(certified uint32) {
-	if slices.ContainsFunc(f.state, func(words []string) bool { return due(words, certified) }) {
+	if slices.ContainsFunc(f.state, func(words []string) bool { return isDueProposal(words, certified) }) {
 		_ = f.change(func(c contractState) contractState { return c.promoted(certified) }) // retried at the next block
 	}
 }

@@ -27,10 +27,10 @@ type node struct {
 
 // finality holds the rules that derive a branch's irreversible block.
 type finality struct {
-	names   []string
-	savanna bool
-	voted   bool   // use certificates, instead of assuming that all finalizers vote
-	lag     uint32 // with a single producer: minimum lag of the irreversible block, as if awaiting others' votes
+	names           []string
+	savanna         bool
+	useCertificates bool   // use certificates, instead of assuming that all finalizers vote
+	lag             uint32 // with a single producer: minimum lag of the irreversible block, as if awaiting others' votes
 }
 
 // extend returns the node for block b on top of parent. In legacy consensus, a block is proposed as irreversible once
@@ -38,7 +38,7 @@ type finality struct {
 // makes its previous block irreversible. Under Savanna, head - 2 is irreversible, as if all finalizers voted.
 func (f finality) extend(parent *node, b *Block) *node {
 	n := &node{block: b, id: b.ID(), num: b.Num(), parent: parent, lib: parent.lib, effects: parent.effects.after(b)}
-	if f.savanna && f.voted {
+	if f.savanna && f.useCertificates {
 		n.certified = parent.certified
 		if c := b.Certificate; c != nil {
 			n.certified = max(n.certified, c.Num)

@@ -77,7 +77,7 @@ func (b branch) stepFor(id, parent Hash) historyStep {
 
 func (n *Node) initHistory() (err error) {
 	o := n.opts
-	if !n.plugin("state_history") {
+	if !n.hasPlugin("state_history") {
 		return nil
 	}
 	dir := o.path(o.dataDir, o.get("state-history-dir"))

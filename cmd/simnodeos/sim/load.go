@@ -20,7 +20,7 @@ const replayReportInterval = 500 // blocks
 
 // openData plans the startup and opens the state, which is dirty from then on.
 func (n *Node) openData() error {
-	for _, step := range []func() error{n.features, n.opts.checkRetention, n.prepareFolders} {
+	for _, step := range []func() error{n.initFeatures, n.opts.checkRetention, n.prepareFolders} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (c *controller) identify(g *genesis, o *options) error {
 	}
 	sched.path = o.get("sim-schedule-file")
 	identity := string(g.raw)
-	if c.savanna || o.set("sim-schedule") || o.set("sim-keys") {
+	if c.savanna || o.isSet("sim-schedule") || o.isSet("sim-keys") {
 		identity += fmt.Sprintf("%s savanna=%t", sched.json(0), c.savanna)
 	}
 	c.genesis, c.sched, c.chainID = g, sched, sha256.Sum256([]byte(identity))
@@ -93,7 +93,7 @@ func (n *Node) reachHead() error {
 	rule := finality{c.sched.names, c.savanna, c.finalizers != nil, uint32(n.opts.num("sim-lib-lag"))}
 	tip, perBlock := p.base, n.opts.profile().Block
 	for tip.num < c.disk.last() {
-		work(perBlock, n.term)
+		simulateWork(perBlock, n.term)
 		var err error
 		if tip, err = c.applyFromLog(rule, tip); err != nil {
 			return err

@@ -64,7 +64,7 @@ func planStart(in inventory) (startPlan, error) {
 	if err := in.conflict(); err != nil {
 		return startPlan{}, err
 	}
-	g, err := parseGenesis(in.chain())
+	g, err := parseGenesis(in.chainGenesis())
 	if err != nil {
 		return startPlan{}, err
 	}
@@ -123,8 +123,8 @@ func (in inventory) source() stateSource {
 	return fromGenesis
 }
 
-// chain returns the genesis from the input with the highest precedence (N2).
-func (in inventory) chain() json.RawMessage {
+// chainGenesis returns the genesis from the input with the highest precedence (N2).
+func (in inventory) chainGenesis() json.RawMessage {
 	switch {
 	case in.snapshot != nil:
 		return in.snapshot.Genesis
@@ -155,9 +155,9 @@ func (in inventory) conflict() error {
 		return nil
 	}
 	switch {
-	case !bytes.Equal(log.genesis, in.chain()):
+	case !bytes.Equal(log.genesis, in.chainGenesis()):
 		return errOtherChain
-	case in.genesis != nil && !bytes.Equal(in.genesis, in.chain()):
+	case in.genesis != nil && !bytes.Equal(in.genesis, in.chainGenesis()):
 		return errOtherGenesis
 	case in.source() == fromGenesis && log.first > 1:
 		return errPartialLog

@@ -99,7 +99,7 @@ func TestWhichGenesisCounts(t *testing.T) {
 		"the log's":      {state: &stateHead{Genesis: other}, log: &logExtent{genesis: want}},
 		"the snapshot's": {snapshot: &snapshotFile{Genesis: want}},
 	} {
-		if got := in.chain(); !bytes.Equal(got, want) {
+		if got := in.chainGenesis(); !bytes.Equal(got, want) {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}

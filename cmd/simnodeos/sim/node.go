@@ -39,7 +39,7 @@ type Node struct {
 	term     chan struct{} // closed at the first SIGTERM or SIGINT
 	tasks    chan func()
 	quitting bool
-	quits    int // number of quitLines calls; only the first one logs
+	quits    int // number of logQuit calls; only the first one logs
 	info     atomic.Pointer[chainInfo]
 	produced atomic.Int64  // number of blocks produced
 	ending   chan struct{} // closed when the main loop has ended
@@ -76,16 +76,16 @@ func (n *Node) run(argErr error) int {
 	o := n.opts
 	if argErr == nil {
 		switch {
-		case o.set("help"):
+		case o.isSet("help"):
 			printStdout(helpText())
 			return 0
-		case o.set("version"):
+		case o.isSet("version"):
 			printStdout(Version + "\n")
 			return 0
-		case o.set("full-version"):
+		case o.isSet("full-version"):
 			printStdout(fullVersion() + "\n")
 			return 0
-		case o.set("print-default-config"):
+		case o.isSet("print-default-config"):
 			printStdout(defaultConfig())
 			return 0
 		}
@@ -132,7 +132,7 @@ func (n *Node) run(argErr error) int {
 		n.loop()
 		argErr = n.failure
 	} else if n.interrupted() {
-		n.quitLines()
+		n.logQuit()
 	}
 	return n.shutdown(argErr, started)
 }
@@ -207,10 +207,10 @@ func (n *Node) call(f func()) bool {
 // quit ends the main loop after the current task. Main thread only.
 func (n *Node) quit() {
 	n.quitting = true
-	n.quitLines()
+	n.logQuit()
 }
 
-func (n *Node) quitLines() {
+func (n *Node) logQuit() {
 	if n.quits == 0 {
 		n.logInfo(mainSite(193, "operator()"), "appbase quit called")
 		n.log.log(logProducer, levelInfo, prodSite(3097, "interrupt"), "interrupt")
@@ -236,7 +236,7 @@ func (n *Node) startPlugins() error {
 	if err := n.chain.history.begin(n.chain.head); err != nil {
 		return err
 	}
-	n.apiLines("node", "chain_ro", "chain_rw")
+	n.logEndpoints("node", "chain_ro", "chain_rw")
 	safety, err := n.openSafety()
 	if err != nil {
 		return err
@@ -247,12 +247,12 @@ func (n *Node) startPlugins() error {
 			"with no [api|p2p]-accepted-transactions", "", prodSite(1592, "plugin_startup"))
 	}
 	n.production.launch()
-	n.apiLines("producer_ro", "producer_rw", "snapshot")
+	n.logEndpoints("producer_ro", "producer_rw", "snapshot")
 	if err := n.startNetwork(); err != nil {
 		return err
 	}
-	n.apiLines("net_rw", "net_ro", "db_size")
-	n.spaceLines()
+	n.logEndpoints("net_rw", "net_ro", "db_size")
+	n.logSpace()
 	n.watchSpace()
 	n.http = newHTTPServer(n)
 	n.post(func() {
@@ -276,10 +276,10 @@ var apiPlugin = map[string]string{
 
 func (n *Node) serves(category string) bool {
 	p := apiPlugin[category]
-	return p == "" && (n.plugin("chain_api") || n.plugin("http")) || p != "" && n.plugin(p)
+	return p == "" && (n.hasPlugin("chain_api") || n.hasPlugin("http")) || p != "" && n.hasPlugin(p)
 }
 
-func (n *Node) apiLines(categories ...string) {
+func (n *Node) logEndpoints(categories ...string) {
 	for line := range strings.Lines(endpointsTable) {
 		category, path, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if contains(categories, category) && n.serves(category) {

@@ -315,11 +315,11 @@ func (o *options) endpoints() []string {
 	return all
 }
 
-func (o *options) set(name string) bool { return len(o.all(name)) > 0 }
+func (o *options) isSet(name string) bool { return len(o.all(name)) > 0 }
 
 func (o *options) flag(name string) bool {
 	if optionSpecs[name].flag {
-		return o.set(name)
+		return o.isSet(name)
 	}
 	return isTrue(o.get(name))
 }

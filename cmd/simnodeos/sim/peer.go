@@ -28,19 +28,19 @@ type peer struct {
 	host     string
 	port     string
 
-	mu       sync.Mutex
-	hello    Handshake // the peer's last handshake; zero before the first
-	sent     int       // handshakes sent
-	known    map[Hash]bool
-	asked    bool // requested blocks are still outstanding
-	from     uint32
-	sentHead Hash // the head in our last handshake
-	queue    []delivery
-	wake     chan struct{}
-	done     chan struct{}
-	once     sync.Once
-	opened   time.Time
-	mute     atomic.Bool // ignore this peer's messages (see Node.mute)
+	mu            sync.Mutex
+	hello         Handshake // the peer's last handshake; zero before the first
+	sent          int       // handshakes sent
+	known         map[Hash]bool
+	asked         bool // requested blocks are still outstanding
+	requestedFrom uint32
+	sentHead      Hash // the head in our last handshake
+	queue         []delivery
+	wake          chan struct{}
+	done          chan struct{}
+	once          sync.Once
+	opened        time.Time
+	mute          atomic.Bool // ignore this peer's messages (see Node.mute)
 }
 
 type delivery struct {
@@ -302,9 +302,9 @@ func (p *peer) sendGoAway(reason error) error {
 	return reason
 }
 
-// duplicate finds a second connection to the same node and returns the one to close: the one opened by the node with
-// the greater id or, if one node opened both, the newer one. Both sides make the same choice.
-func (n *network) duplicate(p *peer) *peer {
+// duplicateToClose finds a second connection to the same node and returns the one to close: the one opened by the node
+// with the greater id or, if one node opened both, the newer one. Both sides make the same choice.
+func (n *network) duplicateToClose(p *peer) *peer {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, q := range n.conns {

@@ -23,7 +23,7 @@ func (n *Node) space() (s space, ok bool) {
 	return s, true
 }
 
-func (n *Node) spaceLines() {
+func (n *Node) logSpace() {
 	s, _ := n.space()
 	for i, dir := range []string{n.dirs.blocks, n.dirs.reversible, n.dirs.state, n.dirs.snapshots, n.dirs.data, n.dirs.snapshots, n.dirs.blocks, n.dirs.state} {
 		n.logInfo(site{"file_space_handler.hpp", 123, "add_file_system"}, "%s's file system to be monitored", dir)

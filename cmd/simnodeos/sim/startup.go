@@ -68,7 +68,7 @@ func (n *Node) initialize() error {
 	if err := n.initHistory(); err != nil {
 		return err
 	}
-	if n.plugin("prometheus") {
+	if n.hasPlugin("prometheus") {
 		n.handlerLine("prometheus", "/v1/prometheus/metrics")
 	}
 	n.resourceMonitorLines()
@@ -82,7 +82,7 @@ func (n *Node) initialize() error {
 // checkHTTP applies nodeos' rule for http-category-address.
 func (n *Node) checkHTTP() error {
 	o := n.opts
-	if !o.set("http-category-address") || o.get("http-server-address") == "http-category-address" && !o.set("unix-socket-path") {
+	if !o.isSet("http-category-address") || o.get("http-server-address") == "http-category-address" && !o.isSet("unix-socket-path") {
 		return nil
 	}
 	at := site{"http_plugin.cpp", 438, "plugin_initialize"}
@@ -101,7 +101,7 @@ func (n *Node) calibrate() {
 	case <-time.After(n.opts.duration("sim-calibration")):
 	case <-n.term:
 	}
-	work(n.opts.duration("sim-slow-start"), n.term)
+	simulateWork(n.opts.duration("sim-slow-start"), n.term)
 	n.logInfo(site{"platform_timer_accurac", 63, "compute_and_print_timer_accuracy"[:20]}, "Checktime timer accuracy: min:10us max:2953us mean:31us stddev:59us")
 }
 
@@ -119,7 +119,7 @@ func (n *Node) pluginFailed(plugin string, err error, at site) error {
 	return e.with("rethrow", "", at)
 }
 
-func (n *Node) plugin(name string) bool {
+func (n *Node) hasPlugin(name string) bool {
 	for _, p := range n.opts.all("plugin") {
 		if strings.TrimPrefix(p, "eosio::") == name+"_plugin" {
 			return true

@@ -194,8 +194,8 @@ func (s *stateFile) writeHead() error {
 	return s.write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(data))), data...), headOffset)
 }
 
-// run returns the offset of run i.
-func (s *stateFile) run(i int64) int64 {
+// runOffset returns the offset of run i.
+func (s *stateFile) runOffset(i int64) int64 {
 	step := (s.head.Size - runsBegin) / max(s.head.Runs, 1) / runSize * runSize
 	return runsBegin + i*step
 }
@@ -206,7 +206,7 @@ func (s *stateFile) fill() error {
 		for p := range int64(runSize / pageSize) {
 			page(buf[p*pageSize:][:pageSize], uint64(i*runSize/pageSize+p))
 		}
-		if err := s.write(buf, s.run(i)); err != nil {
+		if err := s.write(buf, s.runOffset(i)); err != nil {
 			return err
 		}
 	}
@@ -222,10 +222,10 @@ func (s *stateFile) touch(id Hash) error {
 	buf := make([]byte, pageSize)
 	seed := binary.LittleEndian.Uint64(id[8:])
 	for range s.churn {
-		seed = next(seed)
+		seed = xorshift(seed)
 		page(buf, seed)
 		p := int64(seed % pages)
-		if err := s.write(buf, s.run(p*pageSize/runSize)+p*pageSize%runSize); err != nil {
+		if err := s.write(buf, s.runOffset(p*pageSize/runSize)+p*pageSize%runSize); err != nil {
 			return err
 		}
 	}
@@ -234,9 +234,9 @@ func (s *stateFile) touch(id Hash) error {
 
 // page generates the content of a page. Half of it is incompressible, as in a real state.
 func page(b []byte, seed uint64) {
-	x := next(seed ^ 0x9e3779b97f4a7c15)
+	x := xorshift(seed ^ 0x9e3779b97f4a7c15)
 	for i := 0; i < len(b)/2; i += 8 {
-		x = next(x)
+		x = xorshift(x)
 		binary.LittleEndian.PutUint64(b[i:], x)
 	}
 	for i := len(b) / 2; i < len(b); i += 16 {
@@ -245,8 +245,8 @@ func page(b []byte, seed uint64) {
 	}
 }
 
-// next is xorshift64.
-func next(x uint64) uint64 {
+// xorshift is xorshift64.
+func xorshift(x uint64) uint64 {
 	if x == 0 {
 		x = 1
 	}
@@ -265,7 +265,7 @@ func (s *stateFile) sum(w io.Writer, runs int64) (uint32, error) {
 		both = io.MultiWriter(h, w)
 	}
 	for i := range runs {
-		if _, err := io.Copy(both, io.NewSectionReader(s.file, s.run(i), runSize)); err != nil {
+		if _, err := io.Copy(both, io.NewSectionReader(s.file, s.runOffset(i), runSize)); err != nil {
 			return 0, err
 		}
 	}

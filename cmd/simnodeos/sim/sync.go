@@ -22,7 +22,7 @@ func (p *peer) handleHandshake(h Handshake) error {
 		n.mu.Unlock()
 	}
 	if first {
-		if loser := n.duplicate(p); loser == p {
+		if loser := n.duplicateToClose(p); loser == p {
 			return p.sendGoAway(errDuplicatePeer)
 		} else if loser != nil {
 			_ = loser.sendGoAway(errDuplicatePeer)
@@ -66,7 +66,7 @@ func (p *peer) promptIfBehind(h Handshake) {
 
 func (p *peer) ask(from uint32) {
 	p.mu.Lock()
-	p.asked, p.from = true, from
+	p.asked, p.requestedFrom = true, from
 	p.mu.Unlock()
 	p.send(msgRequest, request{From: from, Limit: syncSpan})
 }
@@ -95,7 +95,7 @@ func (p *peer) serve(r request) {
 func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
 	wasSyncing := p.asked
-	more := wasSyncing && e.Last < e.Head && e.Last > p.from
+	more := wasSyncing && e.Last < e.Head && e.Last > p.requestedFrom
 	p.asked = more
 	p.mu.Unlock()
 	if more {

@@ -32,7 +32,7 @@ func commit() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// afterSpring12 reports whether the version is Spring 1.3 or later.
+// afterSpring12 reports whether the version is Spring 1.3 or a later 1.x or 2.x.
 func afterSpring12() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(Version, "v%d.%d", &major, &minor)

@@ -41,13 +41,13 @@ type finalizers struct {
 	names   []string      // this node's producers
 	timeout time.Duration // production-pause-vote-timeout-ms; 0: never pause
 
-	mu       sync.Mutex
-	lastRead time.Time
-	state    contractState
-	policy   []finalizerKey
-	votes    map[Hash]map[string]bool // for recent blocks, by voter key
-	order    []Hash
-	tracked  map[string]certificate // by key: the newest certificate that includes its vote
+	mu              sync.Mutex
+	lastRead        time.Time
+	state           contractState
+	policy          []finalizerKey
+	votes           map[Hash]map[string]bool // for recent blocks, by voter key
+	order           []Hash
+	lastCertificate map[string]certificate // by key: the newest certificate that includes its vote
 
 	ours, others voterGroup
 }
@@ -58,7 +58,7 @@ func (n *Node) newFinalizers() *finalizers {
 		return nil
 	}
 	f := &finalizers{file: file, clock: n.clock, own: n.finalizerKeys(), names: n.producers, timeout: time.Duration(n.opts.num("production-pause-vote-timeout-ms")) * time.Millisecond,
-		votes: map[Hash]map[string]bool{}, tracked: map[string]certificate{}}
+		votes: map[Hash]map[string]bool{}, lastCertificate: map[string]certificate{}}
 	return f
 }
 
@@ -117,7 +117,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 	f.expectVotes(n, now)
 	if c := n.block.Certificate; c != nil {
 		for _, key := range c.Keys {
-			f.tracked[key] = *c
+			f.lastCertificate[key] = *c
 		}
 	}
 	f.mu.Unlock()
@@ -174,7 +174,7 @@ func (n *Node) finalizerInfo([]byte) response {
 	}
 	for _, k := range policy {
 		members = append(members, fmt.Sprintf(`{"description":%s,"weight":1,"public_key":%s}`, quoteJSON(k.name), quoteJSON(k.key)))
-		if c, ok := f.tracked[k.key]; ok {
+		if c, ok := f.lastCertificate[k.key]; ok {
 			votes = append(votes, fmt.Sprintf(`{"description":%s,"public_key":%s,"is_vote_strong":true,"finalizer_policy_generation":1,"voted_for_block_id":"%s",`+
 				`"voted_for_block_num":%d,"voted_for_block_timestamp":"%s"}`, quoteJSON(k.name), quoteJSON(k.key), c.ID, c.Num, slotTime(c.Slot)))
 		}

@@ -31,14 +31,14 @@ func (n *Node) preload() {
 func (n *Node) writeState() {
 	takes := cmp.Or(n.opts.duration("sim-slow-stop"), n.opts.profile().Stop)
 	if n.mapMode() == "mapped" {
-		work(takes, nil)
+		simulateWork(takes, nil)
 		return
 	}
 	const writing = "CHAINBASE: Writing \"state\" database file, "
 	n.log.raw(writing + "this could take a moment...\n")
 	for begun := time.Now(); ; {
 		left := takes - time.Since(begun)
-		if work(min(left, time.Second), nil); left <= time.Second {
+		if simulateWork(min(left, time.Second), nil); left <= time.Second {
 			break
 		}
 		n.log.raw(fmt.Sprintf("%s%d%% complete...\n", writing, 100*time.Since(begun)/takes))
@@ -54,12 +54,13 @@ func (n *Node) loadRows() {
 		if done > 0 {
 			n.logInfo(site{"controller.cpp", 2514, "operator()"}, "Snapshot initialization %d%% complete", 100*done/takes)
 		}
-		work(min(takes-done, every), n.term)
+		simulateWork(min(takes-done, every), n.term)
 	}
 }
 
-// work touches fresh memory for d or until stop closes, as nodeos does when it builds an index or copies its state.
-func work(d time.Duration, stop <-chan struct{}) {
+// simulateWork touches fresh memory for d or until stop closes, as nodeos does when it builds an index or copies its
+// state.
+func simulateWork(d time.Duration, stop <-chan struct{}) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		if b, err := unix.Mmap(-1, 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
 			for i := 0; i < len(b); i += pageSize {
