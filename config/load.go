@@ -96,7 +96,7 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 		default:
 			c.set[key] = true
 			c.origin[key] = c.file
-			if _, ok := tableOf(f.value.Type()); ok {
+			if _, ok := tableEntryType(f.value.Type()); ok {
 				c.putTable(f, table[name], c.file, found)
 			} else if err := f.put(table[name]); err != nil {
 				*found = append(*found, &Problem{File: c.file, Key: key, Value: f.showRaw(table[name]), Message: err.Error(), Hint: seeReference})
@@ -171,7 +171,7 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 		c.set[section] = true
 	}
 	c.origin[key] = origin
-	if _, ok := tableOf(f.value.Type()); ok {
+	if _, ok := tableEntryType(f.value.Type()); ok {
 		var doc struct{ V any }
 		if err := textlimit.UnmarshalTOML([]byte("V = "+value), &doc); err != nil {
 			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not valid TOML", Hint: `such as { NAME = { url = "file:///folder" } }`})

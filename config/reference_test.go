@@ -80,7 +80,7 @@ func referenceText(t *testing.T) string {
 			}
 			fmt.Fprintf(&b, "\n%s\n\n%s\n\n| key | value | default | change | meaning |\n|---|---|---|---|---|\n", heading, about)
 		}
-		if of, ok := tableOf(f.value.Type()); ok {
+		if of, ok := tableEntryType(f.value.Type()); ok {
 			tables = tableText(t, f, of, said)
 		}
 		meaning, byDefault := meanings(t, said, owner, f)
@@ -111,7 +111,7 @@ func sharedText() string {
 		for f := range owner.Fields() {
 			key := prefix + f.Tag.Get("toml")
 			topic, loose := strings.CutSuffix(f.Tag.Get("shared"), ",loose")
-			switch entry, isTable := tableOf(f.Type); {
+			switch entry, isTable := tableEntryType(f.Type); {
 			case isTable:
 				collect(entry, "")
 			case f.Type.Kind() == reflect.Struct:

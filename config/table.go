@@ -11,8 +11,8 @@ import (
 // entries share one Class (class.go). The table is only ever compared, copied (by Adopt) or overridden (as TOML, from
 // the environment or a flag) as a whole, but it is validated key by key.
 
-// tableOf returns the element type if t is a table of tables.
-func tableOf(t reflect.Type) (reflect.Type, bool) {
+// tableEntryType returns the element type if t is a table of tables.
+func tableEntryType(t reflect.Type) (reflect.Type, bool) {
 	if t.Kind() != reflect.Map || t.Elem().Kind() != reflect.Struct {
 		return nil, false
 	}
@@ -21,7 +21,7 @@ func tableOf(t reflect.Type) (reflect.Type, bool) {
 
 // entryFields lists the keys of one table entry. Their values are copies.
 func (f field) entryFields(name string) []field {
-	t, ok := tableOf(f.value.Type())
+	t, ok := tableEntryType(f.value.Type())
 	if !ok {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 		bad(f.key, "must be a table", "add a section ["+f.key+".NAME]")
 		return
 	}
-	t, _ := tableOf(f.value.Type())
+	t, _ := tableEntryType(f.value.Type())
 	all := reflect.MakeMap(f.value.Type())
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		key := f.key + "." + name
