@@ -133,11 +133,11 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 // body is a response's body. Its stall timer runs only during a Read, so a slow disk does not count as a stall.
 type body struct {
 	io.ReadCloser
-	c     *Client
-	ctx   context.Context
-	name  string
-	timer *time.Timer
-	end   func()
+	c       *Client
+	ctx     context.Context
+	name    string
+	timer   *time.Timer
+	release func()
 }
 
 // Read implements io.Reader.
@@ -153,7 +153,7 @@ func (b *body) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (b *body) Close() error {
-	defer b.end()
+	defer b.release()
 	return b.ReadCloser.Close()
 }
 
