@@ -187,7 +187,7 @@ func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	update.Name(producer)
 	update.Name(activationPermission)
 	update.Name("active") // its parent
-	packAuthority(&update, s.others.activation.Public())
+	packAuthority(&update, s.others.activationKey.Public())
 	link.Name(producer)
 	link.Name(systemAccount)
 	link.Name("actfinkey")

@@ -218,7 +218,7 @@ func TestBootstrapNodeos(t *testing.T) {
 	}
 	act := tx.Action{Account: systemAccount, Name: "actfinkey",
 		Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationPermission}}, Data: packed}
-	if err := s.pushWithKey(t.Context(), s.others.activation, s.others.Member, act); err != nil {
+	if err := s.pushWithKey(t.Context(), s.others.activationKey, s.others.Member, act); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -232,7 +232,7 @@ func TestBootstrapNodeos(t *testing.T) {
 		t.Error(err)
 	}
 	act.Name = "setfinalizer"
-	if err := s.pushWithKey(t.Context(), s.others.activation, s.others.Member, act); err == nil {
+	if err := s.pushWithKey(t.Context(), s.others.activationKey, s.others.Member, act); err == nil {
 		t.Error("the permission allows more than actfinkey")
 	}
 }

@@ -28,7 +28,7 @@ func (s *Sandbox) writePolicy() error {
 		text += "+registered " + s.Producer + " " + m.finalizer.Public + "\n"
 	}
 	text += "+permission " + s.Producer + " " + activationPermission + " " +
-		s.others.activation.Public().String() + "\n"
+		s.others.activationKey.Public().String() + "\n"
 	if err := os.WriteFile(s.policyFile(), []byte(text), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
@@ -76,7 +76,7 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	if v, err := d.currentView(ctx); err != nil {
 		return Event{What: "missing votes"}, err
 	} else if v.Holder == m.ID {
-		if err := errors.Join(d.Handoff(ctx, m, d.other(m.ID).ID), d.settle(ctx)); err != nil {
+		if err := errors.Join(d.Handoff(ctx, m, d.otherMember(m.ID).ID), d.settle(ctx)); err != nil {
 			return Event{What: "missing votes"}, err
 		}
 	}

@@ -40,8 +40,8 @@ func (s *Sandbox) minBilledCPU() int {
 	return minTransactionCPU
 }
 
-// observeAhead records how far ahead of its slot time each block in slots [first, last] was signed.
-func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
+// recordLeadTimes records how far ahead of its slot time each block in slots [first, last] was signed.
+func (r *Report) recordLeadTimes(ledger []Signature, first, last uint64) {
 	for _, m := range chronological(ledger) {
 		if first <= m.slot && m.slot <= last {
 			r.ahead = append(r.ahead, int(slotTime(m.slot).Sub(m.at).Milliseconds()))

@@ -13,7 +13,7 @@ func TestFullBlocksMustShowInTheLedger(t *testing.T) {
 			ledger = append(ledger, Signature{Slot: 120 + uint64(i), SignedAt: at.Format(time.RFC3339Nano)})
 		}
 		var r Report
-		r.observeAhead(ledger, 120, 131)
+		r.recordLeadTimes(ledger, 120, 131)
 		r.summarize()
 		if r.requireAhead(); r.OK() != full {
 			t.Errorf("a block every %v: %+v %v", every, r.AheadMs, r.Failures)

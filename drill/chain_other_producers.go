@@ -22,10 +22,10 @@ const maxProducers = 21
 // it signed) has a different file name, so that its blocks do not count as ours.
 type otherProducers struct {
 	*Member
-	names      []string
-	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
-	finalizers []finalizer    // only on a real chain
-	activation *k1.PrivateKey // the key for our producer's activationPermission
+	names         []string
+	key           *k1.PrivateKey // its producers' key, and the genesis key of a real chain
+	finalizers    []finalizer    // only on a real chain
+	activationKey *k1.PrivateKey // the key for our producer's activationPermission
 }
 
 var otherNames = [maxProducers - 1]string{
@@ -57,7 +57,7 @@ func (s *Sandbox) setUpOthers() error {
 		return fmt.Errorf("drill: %w", err)
 	}
 	r := &otherProducers{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")},
-		key: key, activation: activation}
+		key: key, activationKey: activation}
 	for i := range max(n-1, minOtherFinalizers) {
 		name := otherNames[i]
 		if i < n-1 {

@@ -80,7 +80,7 @@ var (
 // faults lists the faults that the "mix" scenario picks from.
 var faults = []fault{
 	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneWayPartition, packetLoss, p2pCut,
-	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
+	diskStall, clockStep, clockSkew, signerFault, nodeHangs, nodeExits,
 }
 
 // blocksRaftVote reports whether the fault keeps its member from voting in raft.

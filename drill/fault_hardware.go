@@ -17,7 +17,7 @@ var (
 		randomize: randomClockStep}
 	clockSkew = fault{name: "clock skew", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
 		randomize: randomClockSkew}
-	signerSlow = fault{name: "signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
+	signerFault = fault{name: "signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		randomize: randomSignerFault}
 	signerHangs = fault{name: "hanging signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		randomize: fixedFault((*drill).hangSigner, (*drill).healSigner)}

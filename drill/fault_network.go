@@ -15,15 +15,15 @@ const (
 
 func needProxies(o *Options) { o.Wire = true }
 
-// needChain enables the proxies and adds a node outside the cluster.
-func needChain(o *Options) { o.Wire, o.needsOthers = true, true }
+// needOthersNode enables the proxies and adds a node outside the cluster.
+func needOthersNode(o *Options) { o.Wire, o.needsOthers = true, true }
 
 var (
 	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutOff(m, true, true)
 		}, (*drill).healAll)}
-	splitBrain = fault{name: "split brain", minLength: minFaultLength, maxLength: maxFaultLength, needs: needChain,
+	splitBrain = fault{name: "split brain", minLength: minFaultLength, maxLength: maxFaultLength, needs: needOthersNode,
 		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.voters(), true, true, false)
 		}, (*drill).healAll)}

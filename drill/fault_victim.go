@@ -13,8 +13,8 @@ import (
 // victim chooses the member that a fault hits. It first makes sure that a suitable member exists.
 type victim func(d *drill, ctx context.Context) (*Member, error)
 
-// roles waits until both the holder and the leader are known. On a busy machine, either may be changing.
-func (d *drill) roles(ctx context.Context) (v View, err error) {
+// waitForRoles waits until both the holder and the leader are known. On a busy machine, either may be changing.
+func (d *drill) waitForRoles(ctx context.Context) (v View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, handoffTimeout)
 	defer cancel()
 	err = Poll(ctx, settlePollInterval, func(ctx context.Context) error {
@@ -28,7 +28,7 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 }
 
 func (d *drill) holder(ctx context.Context) (*Member, error) {
-	v, err := d.roles(ctx)
+	v, err := d.waitForRoles(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -38,25 +38,25 @@ func (d *drill) holder(ctx context.Context) (*Member, error) {
 // leader returns the raft leader. If that is the holder, it first moves leadership to another member. Without raft, it
 // returns any member but the holder.
 func (d *drill) leader(ctx context.Context) (*Member, error) {
-	v, err := d.roles(ctx)
+	v, err := d.waitForRoles(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if v.Leader == "" {
-		return d.other(v.Holder), nil
+		return d.otherMember(v.Holder), nil
 	}
 	for tries := 0; v.Leader == v.Holder && d.system == (roundtableSystem{}); tries++ { // in the LeaderSigns baseline, the leader is the holder
 		if tries == 3 { // an election may make the holder the leader, but not repeatedly
 			return nil, errors.New("drill: the holder keeps becoming the raft leader")
 		}
-		to := d.other(v.Holder)
+		to := d.otherMember(v.Holder)
 		if _, err := to.APIClient().TransferLeadership(ctx, apiwire.TransferRequest{To: to.ID}); err != nil {
 			return nil, fmt.Errorf("drill: transfer the leadership to %s: %w", to.ID, err)
 		}
 		if err := d.settle(ctx); err != nil {
 			return nil, err
 		}
-		if v, err = d.roles(ctx); err != nil {
+		if v, err = d.waitForRoles(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -65,7 +65,7 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 
 // standby returns a member that could take over, preferably one that is not the leader.
 func (d *drill) standby(ctx context.Context) (*Member, error) {
-	v, err := d.roles(ctx)
+	v, err := d.waitForRoles(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 		return m.ID == v.Holder || m.ID == v.Leader
 	})
 	if len(list) == 0 {
-		return d.other(v.Holder), nil
+		return d.otherMember(v.Holder), nil
 	}
 	return list[d.rand.IntN(len(list))], nil
 }

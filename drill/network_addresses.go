@@ -41,7 +41,7 @@ func (m *Member) p2pBind() string    { return hostPort(m.host, m.p2p) }
 func (m *Member) p2pAddress() string { return hostPort(m.proxyHost, m.p2p) }
 
 // httpBind is where the member's node serves its API. It is not proxied.
-func (m *Member) httpBind() string { return local(m.http) }
+func (m *Member) httpBind() string { return loopbackAddress(m.http) }
 
 // apiBind is where the manager serves its API; "" for the other producers' node, which has no manager. The drill dials
 // it directly; the other members go through the proxies.

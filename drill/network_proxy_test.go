@@ -34,7 +34,7 @@ func newTestWire(t *testing.T, latency time.Duration, loss float64) *testWire {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.front = local(port)
+	x.front = loopbackAddress(port)
 	if err := x.tcp(x.b, false, x.front, x.server.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +322,7 @@ func TestWireMute(t *testing.T) {
 	}
 	manager := x.dial(t)
 	managerEnd := x.accept(t)
-	x.front = local(port)
+	x.front = loopbackAddress(port)
 	if err := x.tcp(x.b, true, x.front, x.server.Addr().String()); err != nil {
 		t.Fatal(err)
 	}

@@ -34,8 +34,8 @@ func (p *page) add(format string, values ...any) {
 	fmt.Fprintf(p, format, values...)
 }
 
-// class appends the attribute that highlights a bad value.
-func (p *page) class(wrong bool) {
+// markBadIf appends the attribute that highlights a bad value.
+func (p *page) markBadIf(wrong bool) {
 	if wrong {
 		p.add(` class="bad"`)
 	}
@@ -74,7 +74,7 @@ func (p *page) summary(i int, r Report) {
 		doubled = "bad"
 	}
 	p.add(`<td class="%s">%d</td><td>%d</td><td>%d</td><td`, doubled, r.Doubled, r.Lost, r.Forks)
-	p.class(r.Unrecovered > 0)
+	p.markBadIf(r.Unrecovered > 0)
 	p.add(`>%d</td><td>%d</td><td>`, r.Unrecovered, r.FalseFailovers)
 	if f := r.FirstBlockMs; f.Max > 0 {
 		p.add(`%d / %d / %d`, f.P50, f.P99, f.Max)
@@ -83,7 +83,7 @@ func (p *page) summary(i int, r Report) {
 	for _, b := range r.Baselines {
 		p.add(`<tr class="baseline"><td>%s</td><td></td><td></td>`, b.Name)
 		p.add(`<td>%d</td><td>%d</td><td>%d</td><td>%d</td><td`, b.Missed.Total, b.Missed.P50, b.Missed.P99, b.Missed.Max)
-		p.class(b.Doubled > 0)
+		p.markBadIf(b.Doubled > 0)
 		p.add(">%d</td><td>%d</td><td></td><td>%d</td><td></td><td></td></tr>\n", b.Doubled, b.Lost, b.Unrecovered)
 	}
 }

@@ -207,13 +207,13 @@ func (d *drill) sleepAndRevive(ctx context.Context, length time.Duration) error 
 	}
 }
 
-// pause waits for a random time shorter than span.
-func (d *drill) pause(ctx context.Context, span time.Duration) error {
+// sleepRandom waits for a random time shorter than span.
+func (d *drill) sleepRandom(ctx context.Context, span time.Duration) error {
 	return clock.Sleep(ctx, time.Duration(d.rand.Int64N(int64(span))))
 }
 
-// other picks a random member other than the given one.
-func (d *drill) other(id string) *Member {
+// otherMember picks a random member other than the given one.
+func (d *drill) otherMember(id string) *Member {
 	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool { return m.ID == id })
 	return list[d.rand.IntN(len(list))]
 }

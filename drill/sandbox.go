@@ -77,7 +77,7 @@ type Sandbox struct {
 	outside     *outsideNode    // nil without Options.Outside
 	versions    []version       // extra nodeos versions; none without Options.Versions
 	signersOpen bool            // the signers have been started
-	secure      *secure         // nil without Options.Secure
+	secure      *tlsCredentials // nil without Options.Secure
 	traffic     *traffic        // sends transactions; real nodeos only; nil until started
 	key         *k1.PrivateKey  // our producer's key
 	savedBlocks []ChainBlock    // irreversible blocks from 2 on, cached by Remember
@@ -225,7 +225,7 @@ func (s *Sandbox) setUp() error {
 		if err := reservePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api); err != nil {
 			return err
 		}
-		m.API = "http://" + local(m.api)
+		m.API = "http://" + loopbackAddress(m.api)
 		if s.opts.Savanna {
 			if m.finalizer, err = blskey.Generate(rand.Reader); err != nil {
 				return err
@@ -236,7 +236,7 @@ func (s *Sandbox) setUp() error {
 			if err != nil {
 				return err
 			}
-			m.signer = newKeySigner(local(port), m.namespace.Load, key)
+			m.signer = newKeySigner(loopbackAddress(port), m.namespace.Load, key)
 		}
 		s.Members = append(s.Members, m)
 	}
@@ -289,7 +289,7 @@ func (s *Sandbox) genesisKey() *k1.PrivateKey {
 // hasGaps reports whether the schedule has slots that are not ours.
 func (s *Sandbox) hasGaps() bool { return s.opts.Producers > 1 }
 
-func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+func loopbackAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 func (s *Sandbox) writeGenesis(key string) error {
 	b, err := genesisWithMinCPU(s.minBilledCPU(), key, time.Now())

@@ -113,7 +113,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	for _, pid := range list { // a child may also be a check script, or may not have executed nodeos yet
 		exe, err := os.Stat(proc.Default.Path(pid, "exe"))
 		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, exe) }) &&
-			(!os.SameFile(manager, exe) || isStandIn(pid)) && !isQuery(pid) {
+			(!os.SameFile(manager, exe) || isStandIn(pid)) && !isVersionOrHelp(pid) {
 			nodes = append(nodes, pid)
 		} else {
 			others = append(others, pid)
@@ -223,7 +223,7 @@ func (m *Member) PID() int {
 func (m *Member) P2P() string { return m.p2pBind() }
 
 // NodeHTTP is the URL of the member's node.
-func (m *Member) NodeHTTP() string { return "http://" + local(m.http) }
+func (m *Member) NodeHTTP() string { return "http://" + loopbackAddress(m.http) }
 
 // FreePort returns a loopback port that is free for TCP and UDP, and that no sandbox uses.
 func FreePort() (int, error) { return freePort() }

@@ -59,7 +59,7 @@ func (s *Sandbox) setUpOutside() (err error) {
 	if err := reservePorts(&o.raft, &o.gossip, &o.http, &o.p2p, &o.api); err != nil {
 		return err
 	}
-	o.API = "https://" + local(o.api)
+	o.API = "https://" + loopbackAddress(o.api)
 	if s.opts.Savanna {
 		if o.finalizer, err = blskey.Generate(rand.Reader); err != nil {
 			return err

@@ -26,7 +26,7 @@ func (s *Sandbox) setUpReaders() error {
 		if err := reservePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose); err != nil {
 			return err
 		}
-		m.API = "http://" + local(m.api)
+		m.API = "http://" + loopbackAddress(m.api)
 		s.Readers = append(s.Readers, m)
 	}
 	return nil

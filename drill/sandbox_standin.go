@@ -48,8 +48,8 @@ func linkStandIn(dir, roundtable string) (string, error) {
 	return link, nil
 }
 
-// isQuery reports whether a nodeos process was only started to print its version or help.
-func isQuery(pid int) bool {
+// isVersionOrHelp reports whether a nodeos process was only started to print its version or help.
+func isVersionOrHelp(pid int) bool {
 	args, _ := proc.Default.Args(pid)
 	return slices.Contains(args, "--full-version") || slices.Contains(args, "--help")
 }

@@ -18,8 +18,8 @@ import (
 var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, " +
 	"so the drill cannot shift its clocks or stall its disks")
 
-// secure holds the credentials of a cluster with TLS.
-type secure struct {
+// tlsCredentials holds the credentials of a cluster with TLS.
+type tlsCredentials struct {
 	ca     *security.CA
 	tokens map[string]string // token strings by role
 }
@@ -37,7 +37,7 @@ func (s *Sandbox) setUpSecurity() error {
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	s.secure = &secure{ca: ca, tokens: map[string]string{}}
+	s.secure = &tlsCredentials{ca: ca, tokens: map[string]string{}}
 	for _, m := range s.Managers() {
 		m.API = "https://" + m.apiBind()
 		if err := ca.Admit(m.Files(), m.ID, []string{m.host, m.proxyHost}, gossip, now); err != nil {
@@ -101,7 +101,7 @@ func (s *Sandbox) credentials(t *http.Transport) http.RoundTripper {
 
 // tokenTransport adds a token to HTTPS requests, which go only to the managers.
 type tokenTransport struct {
-	text string
+	token string
 	*http.Transport
 }
 
@@ -109,7 +109,7 @@ type tokenTransport struct {
 func (w tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme == "https" && r.Header.Get("Authorization") == "" {
 		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", "Bearer "+w.text)
+		r.Header.Set("Authorization", "Bearer "+w.token)
 	}
 	return w.Transport.RoundTrip(r)
 }

@@ -19,8 +19,8 @@ const genesisTag = "genesis"
 
 // version is one of the two nodeos versions installed in every home besides the initial one.
 type version struct {
-	tag     string
-	reports string // the version that its binary reports
+	tag      string
+	reported string // the version that its binary reports
 }
 
 // setUpVersions installs two versions in every member's home: its current nodeos, and another one. Without
@@ -30,23 +30,23 @@ func (s *Sandbox) setUpVersions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	first := version{tag: reported, reports: reported}
+	first := version{tag: reported, reported: reported}
 	next, binary, script := version{}, s.opts.NodeosNext, ""
 	switch {
 	case binary != "":
-		if next.reports, err = versionOf(ctx, binary); err != nil {
+		if next.reported, err = versionOf(ctx, binary); err != nil {
 			return err
 		}
-		if next.tag = next.reports; next.tag == first.tag {
+		if next.tag = next.reported; next.tag == first.tag {
 			next.tag += "+next" // build metadata, which the binary need not report
 		}
 	case s.simulated():
 		next.tag = nextTag(reported)
-		next.reports = next.tag
+		next.reported = next.tag
 		binary = StandIn
 		script = fmt.Sprintf("#!/bin/sh\nexec %s --sim-version %s \"$@\"\n", shellWord(s.opts.Nodeos), next.tag)
 	default:
-		next = version{tag: reported + "+again", reports: reported}
+		next = version{tag: reported + "+again", reported: reported}
 		binary = s.opts.Nodeos
 	}
 	s.versions = []version{first, next}
@@ -117,7 +117,7 @@ func (s *Sandbox) Runs(ctx context.Context, m *Member, tag string) error {
 	}
 	want := tag
 	if i := slices.IndexFunc(s.versions, func(v version) bool { return v.tag == tag }); i >= 0 {
-		want = s.versions[i].reports
+		want = s.versions[i].reported
 	}
 	if info.Version != want && tag != genesisTag {
 		return fmt.Errorf("drill: %s's node reports version %s, not %s", m.ID, info.Version, want)

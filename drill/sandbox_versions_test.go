@@ -50,8 +50,8 @@ func TestVersions(t *testing.T) {
 				if !filepath.IsAbs(binary) {
 					binary = filepath.Join(dir, binary)
 				}
-				if says, err := versionOf(t.Context(), binary); err != nil || v.tag != c.tags[i] || v.reports != c.says[i] || says != v.reports {
-					t.Errorf("version %d has the tag %s and reports %s (%v), its record %s; wanted %s and %s", i, v.tag, says, err, v.reports, c.tags[i], c.says[i])
+				if says, err := versionOf(t.Context(), binary); err != nil || v.tag != c.tags[i] || v.reported != c.says[i] || says != v.reported {
+					t.Errorf("version %d has the tag %s and reports %s (%v), its record %s; wanted %s and %s", i, v.tag, says, err, v.reported, c.tags[i], c.says[i])
 				}
 			}
 			for from, to := range map[string]string{genesisTag: c.tags[1], c.tags[0]: c.tags[1], c.tags[1]: c.tags[0]} {

@@ -22,7 +22,7 @@ func (s *Sandbox) setUpWitnesses() error {
 		if err := reservePorts(&m.raft, &m.gossip, &m.api); err != nil {
 			return err
 		}
-		m.API = "http://" + local(m.api)
+		m.API = "http://" + loopbackAddress(m.api)
 		s.witnesses = append(s.witnesses, m)
 	}
 	return nil

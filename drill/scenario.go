@@ -66,13 +66,13 @@ var scenarios = append([]scenario{
 		"the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
 	faultScenario("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep,
 		(*drill).holder),
-	notForBaselines(faultScenario("signer-slow", "the holder's signer answers late, or not at all", signerSlow,
+	notForBaselines(faultScenario("signer-slow", "the holder's signer answers late, or not at all", signerFault,
 		(*drill).holder), reasonSigner),
 	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-hangs", "the holder's signer does not answer",
 		signerHangs, (*drill).holder), reasonSigner)),
 	withLimits(holderCannotSign, notForBaselines(faultScenario("signer-dead", "the holder's signer refuses connections",
 		signerDead, (*drill).holder), reasonSigner)),
-	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling,
+	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).restartMembers,
 		planned: true, mustMissNothing: true},
 	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true,
 		mustMissNothing: true, skipBaselines: reasonNoOperations},
@@ -208,7 +208,7 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "handoff"}, err
 	}
-	return d.handTo(ctx, d.anyMember(), v.Holder, d.other(v.Holder).ID)
+	return d.handTo(ctx, d.anyMember(), v.Holder, d.otherMember(v.Holder).ID)
 }
 
 // handTo performs a handoff and then watches a few more slots.
@@ -235,8 +235,8 @@ func (s *Sandbox) Handoff(ctx context.Context, via *Member, to string) error {
 	return s.system.handoff(ctx, s, via, to)
 }
 
-// rolling restarts every member as an operator would: first the standbys, then the holder after a handoff.
-func (d *drill) rolling(ctx context.Context) (Event, error) {
+// restartMembers restarts every member as an operator would: first the standbys, then the holder after a handoff.
+func (d *drill) restartMembers(ctx context.Context) (Event, error) {
 	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{What: "rolling restart"}, err
@@ -273,7 +273,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // also request a handoff, which may be refused or lost
-		via, to := d.anyMember(), d.other(v.Holder).ID
+		via, to := d.anyMember(), d.otherMember(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {

@@ -68,20 +68,20 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.settle(ctx); err != nil {
 		return e, fmt.Errorf("after the attach: %w", err)
 	}
-	if err := d.pause(ctx, d.roundTime()); err != nil {
+	if err := d.sleepRandom(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
 	v, err := d.currentView(ctx)
 	if err != nil {
 		return e, err
 	}
-	if err := d.Handoff(ctx, d.anyMember(), d.other(v.Holder).ID); err != nil {
+	if err := d.Handoff(ctx, d.anyMember(), d.otherMember(v.Holder).ID); err != nil {
 		return e, fmt.Errorf("handoff: %w", err)
 	}
 	if err := d.waitForWindowEnd(ctx, time.Now()); err != nil {
 		return e, err
 	}
-	if err := d.pause(ctx, d.roundTime()); err != nil {
+	if err := d.sleepRandom(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
 	if err := d.runLogged(ctx, "detach", "", "detach", "--home", o.Home, "--yes"); err != nil {

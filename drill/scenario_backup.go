@@ -37,7 +37,7 @@ func (d *drill) backup(ctx context.Context) (Event, error) {
 func (d *drill) restore(ctx context.Context) (Event, error) {
 	return d.backupOperation(ctx, "backup and restore", func(ctx context.Context, v View, e *Event) error {
 		kind := []string{fsm.CopiesSnapshot, fsm.CopiesData}[d.rand.IntN(2)]
-		m := d.other(v.Holder)
+		m := d.otherMember(v.Holder)
 		e.What = fmt.Sprintf("backup (%s) and restore to %s", kind, m.ID)
 		b, err := d.makeBackup(ctx, kind)
 		if err != nil {

@@ -107,7 +107,7 @@ func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 		restart := func(ctx context.Context) (Event, error) { return d.restart(ctx, m) }
 		steps = append(steps, composeStep{"restart", "compose restart " + m.ID, planned, restart})
 	}
-	steps = append(steps, composeStep{"move", "every container is recreated with a new address", nil, d.move})
+	steps = append(steps, composeStep{"move", "every container is recreated with a new address", nil, d.changeAddresses})
 	for _, s := range steps {
 		d.printf("%s", s.text)
 		act := func(_ *drill, ctx context.Context) (Event, error) { return s.act(ctx) }
@@ -234,9 +234,9 @@ func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
 	return e, d.awaitHealthy(ctx, m)
 }
 
-// move recreates all containers in an order that gives each a new address. The members must find each other again by
-// name, including the founder, which has no join address.
-func (d *composeDrill) move(ctx context.Context) (Event, error) {
+// changeAddresses recreates all containers in an order that gives each a new address. The members must find each other
+// again by name, including the founder, which has no join address.
+func (d *composeDrill) changeAddresses(ctx context.Context) (Event, error) {
 	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{}, err
@@ -298,7 +298,7 @@ func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 			e.chain = chain
 		}
 	}
-	e.closing = time.Now()
+	e.shutdownAt = time.Now()
 	stop, cancel := context.WithTimeout(ctx, composeStopTimeout)
 	defer cancel()
 	if _, err := d.compose.command(stop, "stop"); err != nil {

@@ -171,7 +171,7 @@ func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, firstHolde
 	}
 	to := firstHolder
 	if o.Holder() == firstHolder {
-		to = d.other(firstHolder).ID
+		to = d.otherMember(firstHolder).ID
 	}
 	return d.handTo(ctx, s.Members[run%len(s.Members)], o.Holder(), to)
 }

@@ -16,10 +16,10 @@ import (
 // Scenarios for manager/watchdog. In each, a node must recover, or the lease must move to another member in time,
 // without a missed slot.
 var watchdogScenarios = []scenario{
-	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needMuting),
-	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help",
+	stuckNodeScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needMuting),
+	stuckNodeScenario("stalled-head", "like silent-peers, but reconnecting does not help",
 		(*drill).stalledHead, needMuting),
-	stallScenario("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes",
+	stuckNodeScenario("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes",
 		(*drill).missingVotes,
 		func(o *Options) { o.Savanna = true }),
 	fullSpaceScenario("disk-full", "the disk of the holder's node fills up", (*drill).diskFull),
@@ -28,8 +28,8 @@ var watchdogScenarios = []scenario{
 
 const reasonNoWatchdogs = "they have no watchdogs"
 
-// stallScenario builds a scenario in which the holder keeps producing.
-func stallScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
+// stuckNodeScenario builds a scenario in which the holder keeps producing.
+func stuckNodeScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
 	return scenario{
 		name: name, help: help, act: act, needs: needs, keepsHolder: true, planned: true, mustMissNothing: true,
 		skipBaselines: reasonNoWatchdogs,

@@ -19,7 +19,7 @@ type evidence struct {
 	first, last uint64         // the slots to count
 	chain       []ChainBlock   // from the node with the highest head, without the genesis block
 	chains      [][]ChainBlock // one per node; some may hold only the last blocks
-	closing     time.Time      // start of the shutdown, which causes handoffs
+	shutdownAt  time.Time      // start of the shutdown, which causes handoffs
 	hasRaftLogs bool           // every manager has exited, so the raft logs can be read
 }
 
@@ -35,7 +35,7 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 	if e.chain, chainErr = d.Chain(ctx, d.firstBlock()); chainErr == nil {
 		e.chains, chainErr = d.chains(ctx, e.chain, e.hasRaftLogs && r.Unrecovered == 0)
 	}
-	e.closing = time.Now()
+	e.shutdownAt = time.Now()
 	if finish != nil {
 		chainErr = errors.Join(chainErr, finish())
 		r.Failures = append(r.Failures, d.takeCrashes()...)
@@ -89,13 +89,13 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	r.Forks = len(Forks(e.chains))
 	due, missed := Missed(e.chain, d.Schedule(), mine, e.first, e.last)
 	r.SlotsDue, r.due = due, checker.Due(d.Schedule(), mine, e.first, e.last)
-	r.observeAhead(ledger, e.first, e.last)
+	r.recordLeadTimes(ledger, e.first, e.last)
 	r.tally(missed, Lost(e.chain, ledger), ledger)
 	if e.hasRaftLogs {
-		r.checkEpochs(replayed, ledger, members, e.closing)
+		r.checkEpochs(replayed, ledger, members, e.shutdownAt)
 		if d.hasGaps() {
 			planned := slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool {
-				return s.At.After(e.closing) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
+				return s.At.After(e.shutdownAt) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
 			})
 			r.Failures = append(r.Failures, d.handoffsInWindow(planned)...)
 		}
