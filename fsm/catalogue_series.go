@@ -3,8 +3,8 @@ package fsm
 import "slices"
 
 const (
-	seriesSince = 10
-	costSince   = 11 // introduced BackupSeries.TestRestored and Retained
+	seriesSince     = 10
+	backupCostSince = 11 // introduced BackupSeries.TestRestored and Retained
 )
 
 // BackupSeries is what the state remembers about the backups of one kind in one repository. It is needed because
@@ -37,7 +37,7 @@ func (s *State) recordSeries(b Backup, at int64) {
 		s.Series = append(s.Series, BackupSeries{Repository: b.Repository, Copies: b.Copies, Since: max(at, 1)})
 	}
 	s.Series[i].Verified = max(s.Series[i].Verified, b.Verified)
-	if b.Trial && s.useVersion(costSince) {
+	if b.Trial && s.useVersion(backupCostSince) {
 		s.Series[i].TestRestored = max(s.Series[i].TestRestored, b.Verified)
 	}
 }

@@ -108,7 +108,7 @@ func golden(t *testing.T, line string, index uint64) Entry {
 
 // rolledOn describes the progress of a rolling or backup operation; "" for others.
 func rolledOn(o Operation) string {
-	if !o.usesSteps() {
+	if !o.isRollOrTask() {
 		return ""
 	}
 	var text strings.Builder

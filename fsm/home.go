@@ -150,7 +150,7 @@ func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
 	s.forgetJobHost(id)
 	for i, o := range s.Operations {
-		if o.Outcome != Running || !o.usesSteps() {
+		if o.Outcome != Running || !o.isRollOrTask() {
 			continue
 		}
 		if o.Roll != nil {

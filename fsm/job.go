@@ -223,8 +223,8 @@ func (s *State) checkJobLimits(spec JobSpec) error {
 	switch {
 	case len(jobs) > MaxJobs:
 		return ErrJobLimit.with("%d jobs", MaxJobs).withHint("remove a job")
-	case size > maxJobSpecs:
-		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs).
+	case size > maxTotalSpecSize:
+		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxTotalSpecSize).
 			withHint("remove a job, or shorten the data or parameters of one")
 	case rate > MaxHourlyFirings:
 		return ErrJobLimit.with("all jobs together would fire %d times an hour; the limit is %d", rate, MaxHourlyFirings)

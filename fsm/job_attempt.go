@@ -84,10 +84,12 @@ func (StartAttempt) Kind() string { return "job.start" }
 
 func (ReportAttempt) Kind() string { return "job.report" }
 
-func (c ReportAttempt) minVersion() uint32 { return versionIf(7, c.Works || c.End.unsigned()) }
+func (c ReportAttempt) minVersion() uint32 {
+	return versionIf(7, c.Works || c.End.withoutTransaction())
+}
 
-// unsigned reports whether the ending is valid only for an action that has no transaction.
-func (e Ending) unsigned() bool { return e == EndUnneeded || e == EndInDoubt }
+// withoutTransaction reports whether the ending is valid only for an action that has no transaction.
+func (e Ending) withoutTransaction() bool { return e == EndUnneeded || e == EndInDoubt }
 
 func (AbandonAttempt) Kind() string { return "job.abandon" }
 
@@ -172,9 +174,9 @@ func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
 	_, isMember := s.Members[on.Member]
 	w, isWorker := s.Workers[on.Worker]
 	switch {
-	case j.Spec.Kind == JobWorker && (!isWorker || on.Member != "" || len(on.Incarnation) > maxRunner):
+	case j.Spec.Kind == JobWorker && (!isWorker || on.Member != "" || len(on.Incarnation) > maxIncarnation):
 		return ErrJobStale.with("%q needs a registered worker, which %q is not", j.Spec.ID, on.Worker)
-	case j.Spec.Kind != JobWorker && (!isMember || on.Worker != "" || len(on.Incarnation) > maxRunner):
+	case j.Spec.Kind != JobWorker && (!isMember || on.Worker != "" || len(on.Incarnation) > maxIncarnation):
 		return ErrMember.with("%q", on.Member)
 	case s.workerBusy(on.Worker):
 		return ErrJobStale.with("worker %q is already running an attempt", on.Worker)
@@ -228,7 +230,7 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 	case c.Order != p.Attempt.Order+1:
 		return ErrReportOrder.with("got %d, expected %d", c.Order, p.Attempt.Order+1)
 	case !slices.Contains([]Ending{"", EndFinal, EndLater, EndError, EndUnneeded, EndInDoubt}, c.End),
-		c.End.unsigned() && (j.Spec.Kind != JobAction || tx != nil):
+		c.End.withoutTransaction() && (j.Spec.Kind != JobAction || tx != nil):
 		return ErrReport.with("it cannot end with %q", c.End)
 	case c.State != "" && (j.Spec.Kind == JobAction || j.Spec.Range.Parallel > 1):
 		return ErrReport.with("an action, or a range with parallel pieces, cannot keep a state")

@@ -73,7 +73,7 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 	canProve, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
 	if live {
-		s.Unrecorded = s.Unrecorded.followedBy(lost)
+		s.Unrecorded = s.Unrecorded.mergeIfClose(lost)
 	} else if canProve {
 		s.Unrecorded = lost
 	}
@@ -81,9 +81,9 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 		unmarked, _ := s.job(id) // cannot fail
 		j, _ := s.job(id)
 		if live {
-			j.LostSince = earliestOpenLoss(before, id, lost.Since)
+			j.LostSince = earliestGapStart(before, id, lost.Since)
 		} else if canProve {
-			j.LostSince = s.lostSince(j)
+			j.LostSince = s.gapStartV8(j)
 		}
 		j.Lost, j.Queue = LostLog{Until: max(lost.Until, j.Lost.Until)}, slices.Clone(j.Queue)
 		for i := range j.Queue {

@@ -199,7 +199,7 @@ func (c QueueJob) apply(s *State, e Entry) error {
 // queueEvent queues a firing of every job that this history event triggers. This happens in the same entry, so a leader
 // change cannot lose or repeat it.
 func (s *State) queueEvent(line Event) {
-	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
+	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxShortText)}
 	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
 }
 
@@ -395,7 +395,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	}
 	j.Results = appendBounded(j.Results, r, maxJobResults)
 	if n := len(j.Results); n > 1 {
-		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
+		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxShortText)
 	}
 	mayRepeat := f.Trigger.MayRepeat || j.Unproven
 	// With an After schedule, the next firing retries an unsuccessful one.

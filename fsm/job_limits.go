@@ -5,7 +5,7 @@ const (
 	MaxJobs          = 64
 	MaxJobID         = 40
 	MaxJobSpec       = 4 << 10  // per definition
-	maxJobSpecs      = 48 << 10 // all definitions together
+	maxTotalSpecSize = 48 << 10 // all definitions together
 	MaxHourlyFirings = 36_000   // all schedules together
 	MaxJobState      = 1 << 10
 	MaxJobRetries    = 16
@@ -20,15 +20,15 @@ const (
 	MaxWorkers       = 32
 	MaxAbilities     = 8 // per worker
 
-	maxSigners    = 4 // per transaction
-	maxJobQueue   = 4
-	maxJobResults = 8
-	maxDisplaced  = 24
-	maxJobText    = 300 // for the newest result and a firing in progress
-	maxOlderText  = 66  // for older results; fits a transaction id
-	maxJobDigest  = 16
-	maxRunner     = 64
-	maxFileFaults = 8 // per member
+	maxSigners     = 4 // per transaction
+	maxJobQueue    = 4
+	maxJobResults  = 8
+	maxDisplaced   = 24
+	maxJobText     = 300 // for the newest result and a firing in progress
+	maxShortText   = 66  // for older results; fits a transaction id
+	maxJobDigest   = 16
+	maxIncarnation = 64
+	maxFileFaults  = 8 // per member
 
 	// announceInterval is the minimum time between a job's job.failing events, in ms. Otherwise a job that fails every
 	// other second would flood the history.

@@ -36,7 +36,7 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	if c.Outage {
 		s.markPossibleRepeats(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
 		if e.At < s.Continuity.At-inclusionWindow { // a clock was ahead; jobs must not wait until that time
-			s.capLostPeriods(e.At)
+			s.capGapEnds(e.At)
 		}
 	}
 	s.Continuity = Continuity{At: e.At, Voters: maps.Clone(c.Voters)}
@@ -64,7 +64,7 @@ func (s *State) completeUntil() int64 {
 	return at
 }
 
-func (s *State) capLostPeriods(at int64) {
+func (s *State) capGapEnds(at int64) {
 	s.Unrecorded.Until = min(s.Unrecorded.Until, at)
 	for _, j := range s.Jobs {
 		j.Lost.Until = min(j.Lost.Until, at)
@@ -118,7 +118,7 @@ func (s *State) markOverdueActions(e Entry) {
 		if j.NeedsProof() {
 			j.Firing.Marked = e.Index
 		}
-		j.LostSince, j.Lost = earliestOpenLoss(before, id, since), LostLog{Until: max(restarted, j.Lost.Until)}
+		j.LostSince, j.Lost = earliestGapStart(before, id, since), LostLog{Until: max(restarted, j.Lost.Until)}
 		s.putJob(j)
 	}
 }

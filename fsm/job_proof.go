@@ -21,8 +21,8 @@ type Unrecorded struct {
 	Until int64 `json:"until"`
 }
 
-// followedBy returns next, merged with u if the members had no time to submit their job files between the two.
-func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
+// mergeIfClose returns next, merged with u if the members had no time to submit their job files between the two.
+func (u Unrecorded) mergeIfClose(next Unrecorded) Unrecorded {
 	if next.Since > u.Until+inclusionWindow {
 		return next
 	}
@@ -66,9 +66,9 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// earliestOpenLoss returns the earliest time at which a job may have fired without a record, considering both earlier
+// earliestGapStart returns the earliest time at which a job may have fired without a record, considering both earlier
 // unresolved gaps and a new gap that starts at since.
-func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
+func earliestGapStart(jobs map[string]Job, id string, since int64) int64 {
 	inherited := false // a job in the trigger chain may have fired, but has no gap of its own
 	for _, name := range followedJobs(jobs, id) {
 		j := jobs[name]
@@ -83,8 +83,8 @@ func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
 	return since
 }
 
-// lostSince replaces earliestOpenLoss at entry version 8.
-func (s *State) lostSince(j Job) int64 {
+// gapStartV8 replaces earliestGapStart at entry version 8.
+func (s *State) gapStartV8(j Job) int64 {
 	since := s.Unrecorded.Since
 	if j.Firing != nil {
 		since = min(since, j.Firing.Started)

@@ -82,7 +82,7 @@ func (c PutJobHost) clipped() Command {
 func (h JobHost) Clipped() JobHost {
 	stored := JobHost{Unconfined: jobText(h.Unconfined, maxJobText)}
 	for _, f := range h.Faults[:min(len(h.Faults), maxFileFaults)] {
-		stored.Faults = append(stored.Faults, FileFault{jobText(f.File, maxOlderText), jobText(f.Problem, maxJobText)})
+		stored.Faults = append(stored.Faults, FileFault{jobText(f.File, maxShortText), jobText(f.Problem, maxJobText)})
 	}
 	return stored
 }

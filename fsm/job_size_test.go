@@ -79,7 +79,7 @@ func (f *fullJobs) attempt(id string, n int, r ReportAttempt, sign bool) {
 func (f *fullJobs) add(i int, kind func(*JobSpec)) {
 	spec := actionJob(scheduled(JobSchedule{On: "alarm.disk"}), kind)
 	spec.ID, spec.Params = longName(i), `""`
-	spec.Params = `"` + strings.Repeat("p", maxJobSpecs/MaxJobs-encodedSize(spec)) + `"`
+	spec.Params = `"` + strings.Repeat("p", maxTotalSpecSize/MaxJobs-encodedSize(spec)) + `"`
 	for _, member := range []string{"a", "b", "c"} {
 		if err := f.try(member, PutJob{Spec: spec, File: &JobFile{"0123456789abcdef", 1_800_000_000_000}}); err != nil {
 			f.t.Fatal(err)

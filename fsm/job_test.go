@@ -118,7 +118,7 @@ func TestJobDefinitions(t *testing.T) {
 			check: func(s *State, _ Job) bool { return s.Jobs == nil && jobLines(s) == "put removed" }},
 		{name: "an unknown job", steps: steps(disable), want: ErrNoJob},
 		{name: "too many", steps: many(MaxJobs+1, scheduled(JobSchedule{})), want: ErrJobLimit},
-		{name: "too large together", steps: many(maxJobSpecs/MaxJobSpec+1, large), want: ErrJobLimit},
+		{name: "too large together", steps: many(maxTotalSpecSize/MaxJobSpec+1, large), want: ErrJobLimit},
 		{name: "too often together", steps: many(MaxHourlyFirings/3600+1, byWorker), want: ErrJobLimit},
 		{name: "a change keeps the record and the rhythm",
 			steps: steps(putJob(byWorker), fireJob(), succeed, putJob(byWorker, func(j *JobSpec) { j.Retries = 5 })),

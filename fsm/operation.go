@@ -177,7 +177,7 @@ func (c StartOperation) minVersion() uint32 {
 		versionIf(6, c.Vacant),
 		versionIf(7, c.Strict), versionIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		versionIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
-		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.isGiven()),
+		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.usesGivenSnapshot()),
 		versionIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 
@@ -282,7 +282,7 @@ func (c AdvanceOperation) apply(s *State, e Entry) error {
 	if !ok {
 		return ErrOperation.with("%d", c.ID)
 	}
-	if next, ok := handoffSteps[c.From]; !ok || next != c.To || o.usesSteps() {
+	if next, ok := handoffSteps[c.From]; !ok || next != c.To || o.isRollOrTask() {
 		return ErrStep.with("step %q cannot follow %q", c.To, c.From)
 	}
 	if o.Handoff != nil && c.From != StepStart && s.Lease.Epoch != o.Handoff.Epoch {
@@ -330,7 +330,7 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 	if c.Step == "" {
 		return ErrStep.with("an expiry must specify its step")
 	}
-	if o.usesSteps() && c.Number != o.Number() {
+	if o.isRollOrTask() && c.Number != o.Number() {
 		return ErrStep.with("operation %d is at step %d, not %d", c.ID, o.Number(), c.Number)
 	}
 	if o.Outcome == Running && e.At <= o.Deadline {

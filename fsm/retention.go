@@ -20,10 +20,10 @@ const (
 	maxMissed    = 32 // ranges with missed slots that belong to no retained failover or outage
 
 	// A failover or an outage keeps its related lines: the member's loss and return, and the missed slots.
-	maxPresenceLines = 3 // two member.lost lines and one member.back
-	maxMissedLines   = 4
+	maxLossLines   = 3 // two member.lost lines and one member.back
+	maxMissedLines = 4
 
-	maxRetained = maxCritical + maxWarnings + maxMissed + (maxFailovers+maxOutages)*(1+maxPresenceLines+maxMissedLines)
+	maxRetained = maxCritical + maxWarnings + maxMissed + (maxFailovers+maxOutages)*(1+maxLossLines+maxMissedLines)
 )
 
 // Time windows around a failover, in ms.
@@ -103,12 +103,12 @@ func retain(old []Event) []Event {
 	r.keepAlarms(r.classes[classCritical], maxCritical)
 	r.keepAlarms(r.classes[classWarning], maxWarnings)
 	for _, i := range r.keepNewest(classFailover, maxFailovers) {
-		r.keepPresence(i, r.details[i].Lost)
+		r.keepLossAndReturn(i, r.details[i].Lost)
 		r.keepMissed(old[i].At-missedBefore, old[i].At+missedAfter)
 	}
 	for _, i := range r.keepNewest(classOutage, maxOutages) {
 		if e := old[i]; e.Kind == MemberLost {
-			r.keepPresence(i, e.Subject)
+			r.keepLossAndReturn(i, e.Subject)
 		} else if e.Since != 0 {
 			r.keepMissed(e.Since, cmp.Or(e.Until, old[len(old)-1].At))
 		}
@@ -170,11 +170,11 @@ func (r *retention) keepAlarms(lines []int, limit int) {
 	}
 }
 
-// keepPresence keeps a member's member.lost and member.back lines, from an incident until the member returns, unless
-// they concern a later loss.
-func (r *retention) keepPresence(incident int, member string) {
+// keepLossAndReturn keeps a member's member.lost and member.back lines, from an incident until the member returns,
+// unless they concern a later loss.
+func (r *retention) keepLossAndReturn(incident int, member string) {
 	kept := 0
-	for i := incident; i < len(r.lines) && kept < maxPresenceLines; i++ {
+	for i := incident; i < len(r.lines) && kept < maxLossLines; i++ {
 		e := r.lines[i]
 		if e.Subject != member || e.Kind != MemberLost && e.Kind != MemberBack {
 			continue

@@ -88,7 +88,7 @@ func mostly[T any](t *rapid.T, v T, others []T, name string) T {
 func (m *machine) drawRolling(t *rapid.T) Operation {
 	var running, all []Operation
 	for _, o := range m.live.Operations {
-		if o.usesSteps() && o.Outcome == Running {
+		if o.isRollOrTask() && o.Outcome == Running {
 			running = append(running, o)
 		}
 		all = append(all, o)
@@ -287,7 +287,7 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 
 // expiry returns the step number for an expiry.
 func (o Operation) expiry() int {
-	if o.usesSteps() {
+	if o.isRollOrTask() {
 		return o.Number()
 	}
 	return 0

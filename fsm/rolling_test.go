@@ -57,7 +57,7 @@ var stepWords = map[string]string{
 func newest(t testing.TB, s *State) Operation {
 	t.Helper()
 	for _, o := range slices.Backward(s.Operations) {
-		if o.usesSteps() {
+		if o.isRollOrTask() {
 			return o
 		}
 	}

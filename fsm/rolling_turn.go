@@ -78,7 +78,7 @@ func (s *State) operationAtStep(id uint64, number int) (Operation, error) {
 	switch {
 	case !ok:
 		return o, ErrOperation.with("%d", id)
-	case !o.usesSteps():
+	case !o.isRollOrTask():
 		return o, ErrStep.with("%s %d is not a rolling operation", o.Kind, id)
 	case o.Outcome != Running:
 		return o, ErrEnded.with("operation %d is %s", id, o.Outcome)

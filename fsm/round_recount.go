@@ -70,9 +70,9 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 
 func (c NoteGap) apply(s *State, e Entry) error {
 	g := c.Gap
-	if !g.isValid() || g.First < s.Round.next() {
+	if !g.isValid() || g.First < s.Round.nextUncounted() {
 		return ErrRound.with("cannot record a gap from slot %d to %d when the next slot to count is %d",
-			g.First, g.Last, s.Round.next())
+			g.First, g.Last, s.Round.nextUncounted())
 	}
 	s.Round.Skipped = g.Last
 	if n := len(s.Round.Gaps); n > 0 && s.Round.Gaps[n-1].Last+1 == g.First {
@@ -130,11 +130,11 @@ func (r Round) Lacks(first chain.Slot) bool {
 	if _, ok := r.Counted(first); ok {
 		return false
 	}
-	return first >= r.next() || slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.Contains(first) })
+	return first >= r.nextUncounted() || slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.Contains(first) })
 }
 
-// next returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.
-func (r Round) next() chain.Slot {
+// nextUncounted returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.
+func (r Round) nextUncounted() chain.Slot {
 	var next chain.Slot
 	if r.Skipped != 0 {
 		next = r.Skipped + 1
@@ -156,8 +156,8 @@ func (s *State) NextToCount(from chain.Slot) (chain.Slot, bool) {
 	if len(s.Past) > 0 {
 		first = s.Past[0].First
 	}
-	if s.Round.next() != 0 { // a counted window implies a lease, even if Past has dropped it
-		first = s.Round.next()
+	if s.Round.nextUncounted() != 0 { // a counted window implies a lease, even if Past has dropped it
+		first = s.Round.nextUncounted()
 	}
 	for _, e := range slices.Backward(s.History) {
 		if e.Kind == "round.schedule" {

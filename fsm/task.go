@@ -72,7 +72,7 @@ type Task struct {
 // hasHistoryOptions reports whether t, which may be nil, uses a field added in entry version 9.
 func (t *Task) hasHistoryOptions() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
-func (t *Task) isGiven() bool { return t != nil && t.Given }
+func (t *Task) usesGivenSnapshot() bool { return t != nil && t.Given }
 
 // The kinds of backup content.
 const (
@@ -93,8 +93,8 @@ var nextTaskSteps = map[string]map[string][]string{
 	KindScan:    {StepQueued: {StepValidate}, StepValidate: {StepScan}},
 }
 
-// usesSteps reports whether an operation advances by TurnOperation and ReportOperation.
-func (o Operation) usesSteps() bool { return o.Roll != nil || o.Task != nil }
+// isRollOrTask reports whether an operation advances by TurnOperation and ReportOperation.
+func (o Operation) isRollOrTask() bool { return o.Roll != nil || o.Task != nil }
 
 // NextStep returns the step after the current one of a backup operation; "" if it is the last.
 func (o Operation) NextStep() string {

@@ -34,7 +34,7 @@ func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 	}
 	if now.Name == StepValidate {
 		t.Why = c.Why
-		if err := s.begin(o, t, e); err != nil {
+		if err := s.beginTask(o, t, e); err != nil {
 			return err
 		}
 	}
@@ -55,10 +55,10 @@ func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 	return nil
 }
 
-// begin repeats the start checks before the first step, using the leader's clock, since the operation may have been
+// beginTask repeats the start checks before the first step, using the leader's clock, since the operation may have been
 // queued for a long time. A backup enters the catalogue before anything is stored, so that no sweep mistakes it for an
 // orphan.
-func (s *State) begin(o Operation, t Task, e Entry) error {
+func (s *State) beginTask(o Operation, t Task, e Entry) error {
 	switch o.Kind {
 	case KindBackup:
 		if err := s.checkCreateBackup(t); err != nil {
