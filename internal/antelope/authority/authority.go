@@ -159,24 +159,24 @@ const maxDepth = 6
 // SatisfiedBy reports whether the key alone reaches the threshold, directly or through the permissions of other
 // accounts.
 func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey) (bool, error) {
-	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
+	return a.satisfiedBy(ctx, api, key, maxDepth, map[cacheKey]bool{})
 }
 
-// level is the cache key for a permission at a recursion depth. The cache is needed because on mainnet, owner and
+// cacheKey is the cache key for a permission at a recursion depth. The cache is needed because on mainnet, owner and
 // active may each list dozens of accounts that list each other.
-type level struct {
+type cacheKey struct {
 	actor, permission string
 	depth             int
 }
 
 func (a Authority) satisfiedBy(ctx context.Context, api Caller, key k1.PublicKey, depth int,
-	cache map[level]bool) (bool, error) {
+	cache map[cacheKey]bool) (bool, error) {
 	weight := a.Weight(key)
 	for _, other := range a.Accounts {
 		if weight >= a.Threshold || depth == 0 {
 			break
 		}
-		l := level{other.Permission.Actor, other.Permission.Name, depth - 1}
+		l := cacheKey{other.Permission.Actor, other.Permission.Name, depth - 1}
 		if _, ok := cache[l]; !ok {
 			account, err := Get(ctx, api, l.actor)
 			if err != nil {
