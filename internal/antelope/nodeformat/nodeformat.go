@@ -13,13 +13,13 @@ func Reads(version, kind, madeBy string) bool {
 	if version != "" && version == madeBy {
 		return true
 	}
-	reader, writer := series(version), series(madeBy)
+	reader, writer := sortKey(version), sortKey(madeBy)
 	return kind == "snapshot" && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
 }
 
-// series returns a version's sort key (product, major, minor), or nil if it is invalid. Spring 1.0 is newer than
+// sortKey returns a version's sort key (product, major, minor), or nil if it is invalid. Spring 1.0 is newer than
 // Leap 3 to 5.
-func series(version string) []int {
+func sortKey(version string) []int {
 	var major, minor int
 	if _, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d", &major, &minor); err != nil {
 		return nil
