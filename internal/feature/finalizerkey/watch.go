@@ -73,11 +73,11 @@ func (s Sample) hasQuorumAlone(key string) bool {
 // the key was seen voting, the node must be in sync with an advancing chain, unless the chain cannot advance without
 // that key.
 func (s Sample) CanConfirm(key string, standing Standing) bool {
-	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
+	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.quorumNeeds(key))
 }
 
-// needs reports whether the other finalizers that voted for the latest blocks lack a quorum without the key.
-func (s Sample) needs(key string) bool {
+// quorumNeeds reports whether the other finalizers that voted for the latest blocks lack a quorum without the key.
+func (s Sample) quorumNeeds(key string) bool {
 	if weight(s.Active, key) == 0 {
 		return false
 	}
