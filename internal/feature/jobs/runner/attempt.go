@@ -37,7 +37,7 @@ type attempt struct {
 	piece   fsm.Piece
 	work    wire.Work
 	dir     string
-	pending *pending
+	pending *pendingReport
 
 	order  uint32                    // sequence number of the last committed report
 	until  atomic.Pointer[time.Time] // see Attempt.Until
@@ -172,7 +172,7 @@ func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 	if err != nil {
 		return err
 	}
-	if err := observeFiles(a.dir, r.Items); err != nil {
+	if err := statItemFiles(a.dir, r.Items); err != nil {
 		return err
 	}
 	r.Text = w.Message

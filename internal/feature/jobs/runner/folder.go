@@ -34,11 +34,11 @@ func (a *attempt) prepareFolder() error {
 	return nil
 }
 
-// observeFiles checks that the items with a path are files in dir, and sets their clean paths and actual sizes.
-func observeFiles(dir string, items []fsm.Item) error {
+// statItemFiles checks that the items with a path are files in dir, and sets their clean paths and actual sizes.
+func statItemFiles(dir string, items []fsm.Item) error {
 	for i := range items {
 		if item := &items[i]; item.Member != "" {
-			if err := observeFile(dir, item); err != nil {
+			if err := statItemFile(dir, item); err != nil {
 				return fmt.Errorf("the item %q is not a file in the job's folder: %w", item.Place, err)
 			}
 		}
@@ -46,7 +46,7 @@ func observeFiles(dir string, items []fsm.Item) error {
 	return nil
 }
 
-func observeFile(dir string, item *fsm.Item) error {
+func statItemFile(dir string, item *fsm.Item) error {
 	path := filepath.Clean(item.Place)
 	if relative, err := filepath.Rel(dir, path); err == nil && filepath.IsAbs(path) {
 		path = relative

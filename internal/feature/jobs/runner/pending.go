@@ -9,8 +9,8 @@ import (
 	"roundtable/fsm"
 )
 
-// pending merges an executor's reports until they are proposed.
-type pending struct {
+// pendingReport merges an executor's reports until they are proposed.
+type pendingReport struct {
 	last uint32 // the last block of the attempt's range; 0 if it has no blocks
 
 	mu           sync.Mutex
@@ -19,13 +19,13 @@ type pending struct {
 	stateChanged bool // take has not returned latest.State yet
 }
 
-func newPending(job fsm.Job, piece fsm.Piece) *pending {
-	return &pending{last: piece.Last, latest: fsm.ReportAttempt{Cursor: piece.Cursor, State: job.State}}
+func newPending(job fsm.Job, piece fsm.Piece) *pendingReport {
+	return &pendingReport{last: piece.Last, latest: fsm.ReportAttempt{Cursor: piece.Cursor, State: job.State}}
 }
 
 // add merges a report, and returns whether it shows progress. It checks the cursor itself, since a later report would
 // hide a wrong cursor from the state machine.
-func (p *pending) add(r fsm.ReportAttempt) (progress bool, err error) {
+func (p *pendingReport) add(r fsm.ReportAttempt) (progress bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := &p.latest
@@ -45,7 +45,7 @@ func (p *pending) add(r fsm.ReportAttempt) (progress bool, err error) {
 	return progress, nil
 }
 
-func (p *pending) empty() bool {
+func (p *pendingReport) empty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.dirty
@@ -53,7 +53,7 @@ func (p *pending) empty() bool {
 
 // take returns the next report, and whether it is the last. Items go first, so the cursor never passes an item that has
 // not been reported.
-func (p *pending) take() (r fsm.ReportAttempt, all bool) {
+func (p *pendingReport) take() (r fsm.ReportAttempt, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch items := p.latest.Items; {
@@ -71,13 +71,13 @@ func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 }
 
 // drop discards whatever take has not returned yet.
-func (p *pending) drop() {
+func (p *pendingReport) drop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dirty = false
 }
 
-func (p *pending) message() string {
+func (p *pendingReport) message() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.latest.Text

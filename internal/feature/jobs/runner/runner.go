@@ -52,7 +52,7 @@ func New(cfg Config) *Runner {
 	return &Runner{cfg}
 }
 
-type running struct {
+type launchedAttempt struct {
 	job    string
 	cancel context.CancelFunc
 	ended  bool
@@ -61,7 +61,7 @@ type running struct {
 // Run runs attempts until ctx is canceled, then ends them with fsm.EndLater, so that a planned stop raises no alert.
 func (r *Runner) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	launched, ended := map[uint64]*running{}, make(chan uint64)
+	launched, ended := map[uint64]*launchedAttempt{}, make(chan uint64)
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
 	var known map[string]fsm.Job
@@ -79,7 +79,7 @@ func (r *Runner) Run(ctx context.Context) {
 					continue
 				}
 				current, cancel := context.WithCancel(reporting)
-				launched[piece.Attempt.ID] = &running{job: id, cancel: cancel}
+				launched[piece.Attempt.ID] = &launchedAttempt{job: id, cancel: cancel}
 				wg.Go(func() {
 					defer panics.Recover(ctx)
 					defer cancel()
@@ -111,7 +111,7 @@ func (r *Runner) isMine(p fsm.Piece) bool {
 
 // cancelGone cancels attempts that are no longer in the state. It returns the jobs whose canceled work is still
 // running: their next attempts must wait.
-func cancelGone(launched map[uint64]*running, state *fsm.State) (stopping map[string]bool) {
+func cancelGone(launched map[uint64]*launchedAttempt, state *fsm.State) (stopping map[string]bool) {
 	for id, a := range launched {
 		switch _, current := state.Jobs[a.job].PieceOf(id); {
 		case current:

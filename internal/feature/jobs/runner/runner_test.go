@@ -275,7 +275,7 @@ func TestAnItemCannotLeaveTheJobsFolder(t *testing.T) {
 	must(t, errors.Join(os.MkdirAll(filepath.Join(dir, "folder"), 0o700), os.WriteFile(outside, nil, 0o600),
 		os.Symlink("..", filepath.Join(dir, "up")), os.Symlink(outside, filepath.Join(dir, "link"))))
 	for _, path := range []string{"../outside", outside, "up/outside", "link", "folder", ".", "missing"} {
-		if observeFiles(dir, []fsm.Item{{Place: path, Member: "b"}}) == nil {
+		if statItemFiles(dir, []fsm.Item{{Place: path, Member: "b"}}) == nil {
 			t.Errorf("%s is taken as an item", path)
 		}
 	}
