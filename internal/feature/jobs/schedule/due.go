@@ -94,9 +94,9 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// countDisplaced counts an action's missed runs in [Job.Due, next). since is when the first was due. Runs missed while
+// countMissedRuns counts an action's missed runs in [Job.Due, next). since is when the first was due. Runs missed while
 // an earlier run was succeeding on its first attempt do not count: such overlap is normal without Savanna.
-func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
+func (l *planner) countMissedRuns(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
 	overlap := last.Ended > since && l.millis()-last.Ended < maxLaterPause && last.Attempts == 1 && last.Block != 0

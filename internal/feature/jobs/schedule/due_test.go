@@ -24,7 +24,7 @@ func TestAWaitDisplacesFirings(t *testing.T) {
 		"slow finality":  {fsm.JobSchedule{Every: minute}, fsm.JobResult{Ended: l.millis(), Attempts: 1, Block: 9}, true, 0},
 	} {
 		j := fsm.Job{Spec: fsm.JobSpec{Kind: fsm.JobAction, When: c.when}, Due: due, Results: []fsm.JobResult{c.last}}
-		if got := l.countDisplaced(j, due, l.millis(), c.skip); got != c.want {
+		if got := l.countMissedRuns(j, due, l.millis(), c.skip); got != c.want {
 			t.Errorf("%s: got %d displaced firings, want %d", name, got, c.want)
 		}
 	}

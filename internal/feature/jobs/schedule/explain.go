@@ -23,12 +23,12 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	l := newPlanner(s, peers, now)
 	var d, next decision
 	if j.Firing != nil {
-		d = l.proceed(j)
+		d = l.planFiring(j)
 	} else if !j.Disabled {
 		d = l.fire(j)
 		next = d
 	}
-	o := Outlook{Waits: d.wait, Stuck: d.stuck}
+	o := Outlook{Waits: d.waitReason, Stuck: d.stuck}
 	if j.Firing != nil && d.at > l.millis() {
 		o.Retry = time.UnixMilli(d.at)
 	}

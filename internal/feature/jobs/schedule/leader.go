@@ -67,7 +67,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
 		now, clockWrong := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
-		ready, wait := l.confirm(ctx, s, now, clockWrong)
+		ready, wait := l.confirmLog(ctx, s, now, clockWrong)
 		if ready && len(s.Jobs) > 0 {
 			wait = l.reconcile(ctx, s, now, clockWrong)
 		}

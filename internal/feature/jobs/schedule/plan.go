@@ -58,15 +58,15 @@ type decision struct {
 	command fsm.Command
 	starts  bool // the command starts an attempt
 
-	at    int64  // Unix ms: when the next firing or attempt is due; 0 if there is no such time
-	block uint32 // the block at which the next firing is due
-	wait  string
-	stuck bool // wait describes a problem, not just work in progress
-	poll  bool // a member's report may end the wait without changing the state
+	at         int64  // Unix ms: when the next firing or attempt is due; 0 if there is no such time
+	block      uint32 // the block at which the next firing is due
+	waitReason string
+	stuck      bool // wait describes a problem, not just work in progress
+	poll       bool // a member's report may end the wait without changing the state
 }
 
 func stuck(since int64, reason string) decision {
-	return decision{at: since, wait: reason, stuck: true, poll: true}
+	return decision{at: since, waitReason: reason, stuck: true, poll: true}
 }
 
 const (
@@ -82,7 +82,7 @@ func (l *planner) plan(j fsm.Job) decision {
 		// Do this even during a firing (a run): recording a later block would make the next one look like a repeat.
 		return l.boundLostLog(j)
 	case j.Firing != nil:
-		return l.proceed(j)
+		return l.planFiring(j)
 	case j.Disabled:
 		return decision{}
 	}
@@ -117,9 +117,9 @@ func (l *planner) fire(j fsm.Job) decision {
 		fire.Queued = j.Queue[0].Index
 		return l.start(j, fire, j.Queue[0].At, max(j.Queue[0].Last, followedBlock(j, j.Queue[0])))
 	case j.Orphaned():
-		return decision{wait: reasonOrphaned, stuck: true}
+		return decision{waitReason: reasonOrphaned, stuck: true}
 	case when.Follows != "" && l.state.Jobs[when.Follows].Revision == 0:
-		return decision{wait: fmt.Sprintf("it follows job %q, which does not exist", when.Follows), stuck: true}
+		return decision{waitReason: fmt.Sprintf("it follows job %q, which does not exist", when.Follows), stuck: true}
 	case needsLostLogBound(j):
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
@@ -182,7 +182,7 @@ func (l *planner) fireAfterLast(j fsm.Job) decision {
 	case l.lib == 0:
 		return stuck(at, reasonNoBlocks)
 	case l.lib <= j.Cursor:
-		return decision{wait: fmt.Sprintf("block %d is not irreversible yet", j.Cursor+1), poll: true}
+		return decision{waitReason: fmt.Sprintf("block %d is not irreversible yet", j.Cursor+1), poll: true}
 	}
 	return l.start(j, newFire(j), at, j.Cursor+1)
 }
@@ -204,7 +204,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 		next.poll = fires-now <= 4
 		since = l.millis() - (now-fires)*chain.SlotMillis
 		if l.head == 0 {
-			next.wait, next.stuck = reasonNoBlocks, true
+			next.waitReason, next.stuck = reasonNoBlocks, true
 		}
 	}
 	if now < fires {
@@ -212,11 +212,11 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	}
 	skip, nextDue, err := lateness(j, now)
 	if err != nil {
-		return decision{at: since, wait: err.Error(), stuck: true}
+		return decision{at: since, waitReason: err.Error(), stuck: true}
 	}
 	fire := newFire(j)
 	fire.Due, fire.Next = j.Due, nextDue
-	if fire.Displaced = l.countDisplaced(j, since, nextDue, skip); l.state.Understood(fire) != nil {
+	if fire.Displaced = l.countMissedRuns(j, since, nextDue, skip); l.state.Understood(fire) != nil {
 		fire.Displaced = 0
 	}
 	d := l.start(j, fire, since, 0)
@@ -228,7 +228,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 		if fire.MayRepeat(j) {
 			why = "the log has no record of that time"
 		}
-		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.wait, why))
+		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.waitReason, why))
 		d.command, d.starts = fire, false
 	}
 	d.block = next.block

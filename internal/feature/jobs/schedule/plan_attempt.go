@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// proceed plans a firing (run) in progress: it assigns its first ready piece (unit of work), or gives up on it.
-func (l *planner) proceed(j fsm.Job) decision {
+// planFiring plans a firing (run) in progress: it assigns its first ready piece (unit of work), or gives up on it.
+func (l *planner) planFiring(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUpOutcome(j); outcome != "" {
 		return decision{command: fsm.CancelFiring{
@@ -22,9 +22,9 @@ func (l *planner) proceed(j fsm.Job) decision {
 	case !ok:
 		return decision{}
 	case l.millis() < at && p.Laters > 0:
-		return decision{at: at, wait: "the last attempt asked to be retried later", poll: j.Spec.When.Periodic()}
+		return decision{at: at, waitReason: "the last attempt asked to be retried later", poll: j.Spec.When.Periodic()}
 	case l.millis() < at:
-		return decision{at: at, wait: "the last attempt failed on " + p.FailedOn}
+		return decision{at: at, waitReason: "the last attempt failed on " + p.FailedOn}
 	}
 	on, reason := l.choose(j, p.FailedOn, max(p.Last, followedBlock(j, f.Trigger)))
 	switch {
@@ -32,7 +32,7 @@ func (l *planner) proceed(j fsm.Job) decision {
 		return stuck(at, reason)
 	case on == nil:
 		reason = fmt.Sprintf("no worker that can %q has claimed it yet", j.Spec.Needs)
-		return decision{at: at, wait: reason, stuck: f.Running() == 0 && l.millis()-at > WorkerSilence.Milliseconds()}
+		return decision{at: at, waitReason: reason, stuck: f.Running() == 0 && l.millis()-at > WorkerSilence.Milliseconds()}
 	}
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
 }
@@ -53,7 +53,7 @@ func (l *planner) planInDoubt(j fsm.Job) decision {
 	if SkipsDoubt(l.state, j) && j.Firing.Running() == 0 && (l.dueAgain(j) || l.pastLate(j)) {
 		return decision{command: skip}
 	}
-	return decision{wait: "the operator must confirm whether it took effect"}
+	return decision{waitReason: "the operator must confirm whether it took effect"}
 }
 
 // pastLate reports whether the scheduled firing is overdue by more than the job's Late.
