@@ -111,11 +111,11 @@ func (k *keeper) serve(r request) {
 		r.answer <- k.status
 	case k.stopping:
 		r.answer <- Status{Error: errStopping.Error()}
-	case k.reload != nil || k.manager == nil || !k.manager.ready:
+	case k.reloadReply != nil || k.manager == nil || !k.manager.ready:
 		r.answer <- Status{Error: "the manager is already being replaced"}
 	default:
 		k.Log.Info("reloading the manager", "program", k.program)
-		k.reload, k.manager.reloading = r.answer, true
+		k.reloadReply, k.manager.reloading = r.answer, true
 		_ = k.manager.Signal(SignalReload)
 		k.expectPing()
 	}
@@ -123,13 +123,13 @@ func (k *keeper) serve(r request) {
 
 // answerReload responds to the pending reload request, if there is one.
 func (k *keeper) answerReload(err error) {
-	if k.reload == nil {
+	if k.reloadReply == nil {
 		return
 	}
 	s := k.status
 	if err != nil {
 		s.Error = err.Error()
 	}
-	k.reload <- s
-	k.reload = nil
+	k.reloadReply <- s
+	k.reloadReply = nil
 }

@@ -58,7 +58,7 @@ type keeper struct {
 	delays      backoff.Backoff
 	restart     <-chan time.Time
 	pingTimeout <-chan time.Time // fires if the manager misses its watchdog ping
-	reload      chan<- Status    // the reload request awaiting the next manager
+	reloadReply chan<- Status    // the reload request awaiting the next manager
 	status      Status
 }
 
