@@ -48,9 +48,9 @@ type Verdict struct {
 type Judge struct {
 	Sync Sync
 
-	serves      bool
-	behindSince time.Time
-	seenSince   map[string]time.Time // when each other member entered service
+	serves         bool
+	behindSince    time.Time
+	inServiceSince map[string]time.Time // when each other member entered service
 }
 
 // Decide evaluates a new observation.
@@ -60,13 +60,13 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	head := max(in.Node.Head.Num, in.Received)
 	var ahead, answering string
 	var newest uint32
-	for _, id := range slices.Sorted(maps.Keys(j.seenSince)) {
+	for _, id := range slices.Sorted(maps.Keys(j.inServiceSince)) {
 		p := in.Others[id]
 		newest = max(newest, p.Report.Head.Num)
 		if !Covers(p, own) {
 			continue
 		}
-		settled := p.Report.Service == health.Serving || in.Now.Sub(j.seenSince[id]) >= SettleTime
+		settled := p.Report.Service == health.Serving || in.Now.Sub(j.inServiceSince[id]) >= SettleTime
 		v.Covered, v.Settled = true, v.Settled || settled
 		if settled && head != 0 && p.Report.Head.Num > head+MaxLag {
 			ahead = id
@@ -104,11 +104,11 @@ func (j *Judge) recordInService(in Input) {
 		if !InService(p) {
 			continue
 		}
-		if seen[id] = j.seenSince[id]; seen[id].IsZero() {
+		if seen[id] = j.inServiceSince[id]; seen[id].IsZero() {
 			seen[id] = in.Now
 		}
 	}
-	j.seenSince = seen
+	j.inServiceSince = seen
 }
 
 func notSyncedReason(n Node) string {
