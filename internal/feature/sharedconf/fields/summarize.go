@@ -24,7 +24,7 @@ func Summarize(c *config.Config) *sharedconf.Summary {
 		case !Shares(c, topic), topic == sharedconf.Retention:
 		case Enabled(c, topic):
 			s.Set(topic, digest(all, func(f Field) bool { return f.Topic == topic }))
-		case slices.Contains(features, topic):
+		case slices.Contains(primaryTopics, topic):
 			s.Set(topic, sharedconf.Missing)
 		}
 	}
@@ -34,9 +34,9 @@ func Summarize(c *config.Config) *sharedconf.Summary {
 	return s
 }
 
-// features lists the topics reported as Missing when their feature is off. There is one per feature, so that a member
-// without a repository is not also reported as lacking backup keys.
-var features = []sharedconf.Topic{
+// primaryTopics lists the topics reported as Missing when their feature is off. There is one per feature, so that a
+// member without a repository is not also reported as lacking backup keys.
+var primaryTopics = []sharedconf.Topic{
 	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
 }
 
