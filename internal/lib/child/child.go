@@ -45,7 +45,7 @@ func (o Options) start(cmd *exec.Cmd) error {
 	if o.Around != nil {
 		return o.Around(cmd.Start)
 	}
-	if actsAsUser() {
+	if rootActsAsUser() {
 		return startAsEffectiveUser(attr, cmd.Start)
 	}
 	return cmd.Start()

@@ -21,9 +21,9 @@ func UserOf(ctx context.Context) *syscall.Credential {
 	return user
 }
 
-// actsAsUser reports whether root has temporarily switched to another effective user. A child would inherit the ability
-// to become root again.
-func actsAsUser() bool { return os.Getuid() == 0 && os.Geteuid() != 0 }
+// rootActsAsUser reports whether root has temporarily switched to another effective user. A child would inherit the
+// ability to become root again.
+func rootActsAsUser() bool { return os.Getuid() == 0 && os.Geteuid() != 0 }
 
 // startAsEffectiveUser starts a child that runs permanently as the effective user. The calling thread must be locked.
 func startAsEffectiveUser(attr *syscall.SysProcAttr, start func() error) error {
