@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// effort holds the kernel's totals for a process.
-type effort struct {
+// counters holds the kernel's totals for a process.
+type counters struct {
 	ticks          uint64 // CPU time, user and system
 	pages          uint64 // pages faulted in, read from disk or written to disk
 	waitingForDisk bool   // when sampled; the only sign that nodeos is msyncing its state
@@ -17,7 +17,7 @@ type effort struct {
 
 // Workload holds the counters of a process, its descendants and its group, by pid. nodeos may run under a script and
 // have helpers.
-type Workload map[int]effort
+type Workload map[int]counters
 
 // WorkloadOf reads /proc; unreadable processes count as zero.
 func WorkloadOf(group int) Workload {
@@ -26,7 +26,7 @@ func WorkloadOf(group int) Workload {
 	family := all.Family(group)
 	for _, s := range all {
 		if slices.Contains(family, s.PID) {
-			w[s.PID] = effortOf(s)
+			w[s.PID] = countersOf(s)
 		}
 	}
 	return w
@@ -40,9 +40,9 @@ func (w Workload) Bytes() (n int64) {
 	return n
 }
 
-func effortOf(s proc.Stat) effort {
+func countersOf(s proc.Stat) counters {
 	read, written, _ := proc.Default.DiskIO(s.PID)
-	return effort{
+	return counters{
 		ticks: uint64(s.CPU / proc.Tick),
 		// A fault that waited for a disk counts more.
 		pages:          s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096,

@@ -36,7 +36,7 @@ func TestVigil(t *testing.T) {
 	} {
 		begun := time.Unix(1000, 0)
 		v := NewDetector(p, -1, begun)
-		total, lastOutput, at, why := effort{}, time.Time{}, 0, ""
+		total, lastOutput, at, why := counters{}, time.Time{}, 0, ""
 		v.seen = Workload{7: total}
 		for i, what := range c.does {
 			now := begun.Add(time.Duration(i+1) * time.Second)
