@@ -80,7 +80,7 @@ func (m *manager) listFeatures() []feature {
 		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(),
 		m.serviceFeature(), m.publicFeature(), {Name: "node.cpu", RunWithNode: m.followCPU},
 		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(),
-		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
+		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recentLog.Extension},
 		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
 		{Name: "settings", Extension: m.waitingSettingsAlert}, m.firstStartFeature(),

@@ -81,8 +81,8 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	}
 	m := &manager{cfg: c, opts: o, log: o.Log, clock: sandboxClock, fatal: make(chan error, 4),
 		stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
-	m.recent = support.NewLog(m.config)
-	o.Log = slog.New(redact.Handler(m.recent.Handler(o.Log.Handler())))
+	m.recentLog = support.NewLog(m.config)
+	o.Log = slog.New(redact.Handler(m.recentLog.Handler(o.Log.Handler())))
 	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
 	m.reload = newConfigReloader(c, m.applyLive, m.checkNodeConfig, m.raiseAlarm, o.Log)
 	support.HideSecrets(m.config)
@@ -128,7 +128,7 @@ type manager struct {
 	reload         *reloader
 	opts           Options
 	log            *slog.Logger
-	recent         *support.Log
+	recentLog      *support.Log
 	stopSaving     func() // flushes the last lines of m.recent
 	stack          *stack
 	clock          *clock.Clock // nil except in a sandbox
@@ -158,7 +158,7 @@ type manager struct {
 	transferKeyOnce  sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the shutdown has not applied the stop delay yet
 
-	shared atomic.Pointer[sharedconf.Summary] // digests of the shared settings, for gossip
+	sharedSummary atomic.Pointer[sharedconf.Summary] // digests of the shared settings, for gossip
 }
 
 // fail terminates the process.

@@ -50,7 +50,7 @@ func (m *manager) reachFeature() feature {
 			return nil
 		}
 		r := last.Reach
-		r.Settings = m.shared.Load()
+		r.Settings = m.sharedSummary.Load()
 		if r.Links != nil && !m.local.Supervisor.Status().StartedAt.Equal(last.started) {
 			r.Links = nil // the node restarted since the last sample
 		}

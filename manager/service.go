@@ -34,15 +34,15 @@ const (
 
 // service is the serving state of a relay, or of any member with a public API. The rules are in package serving.
 type service struct {
-	public    func() *publicapi.Server // nil without a public API
-	listening atomic.Bool              // the public API has bound its port
-	portTaken atomic.Bool              // another process holds the port
-	offer     atomic.Pointer[offer.Offer]
-	verdict   notify.Value[verdict]
-	returned  atomic.Bool // load balancers and peers have reconnected; see followReturn
-	drained   atomic.Bool // clients were sent to other members before the node stalls or stops
-	leaving   atomic.Bool // like drained, but for the manager's shutdown
-	mustLeave atomic.Bool // stay out of service even if no other member can take the clients
+	public      func() *publicapi.Server // nil without a public API
+	listening   atomic.Bool              // the public API has bound its port
+	portTaken   atomic.Bool              // another process holds the port
+	offer       atomic.Pointer[offer.Offer]
+	verdict     notify.Value[verdict]
+	reconnected atomic.Bool // load balancers and peers have reconnected; see followReturn
+	drained     atomic.Bool // clients were sent to other members before the node stalls or stops
+	leaving     atomic.Bool // like drained, but for the manager's shutdown
+	mustLeave   atomic.Bool // stay out of service even if no other member can take the clients
 }
 
 // verdict is the decision on whether to serve clients, plus facts that only the manager knows.
@@ -87,7 +87,7 @@ func (m *manager) reportService(c *control.Config, _ *guard) {
 			return health.NotServing, ""
 		case problem != "":
 			return health.NotServing, problem
-		case !m.service.returned.Load():
+		case !m.service.reconnected.Load():
 			return health.Returning, ""
 		}
 		return health.Serving, ""

@@ -81,14 +81,14 @@ func (m *manager) followReturn(ctx context.Context) {
 		if m.serviceProblem() != "" {
 			opened = time.Now()
 			watch.interrupt(m.service.drained.Load() || !m.service.verdict.Load().CaughtUp)
-			m.service.returned.Store(false)
+			m.service.reconnected.Store(false)
 			continue
 		}
 		watch.tick(time.Now())
 		if time.Since(opened) >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second {
 			connected, err := m.connectedPeers(ctx)
 			listed = time.Now()
-			m.service.returned.Store(watch.observe(listed, connected, err))
+			m.service.reconnected.Store(watch.observe(listed, connected, err))
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (m *manager) summarizeSettings(ctx context.Context) {
 		for topic, probe := range probes {
 			summary.Set(topic, probe.digestToReport(ctx, summary.Of(topic), m.othersDigests(topic), time.Now()))
 		}
-		m.shared.Store(summary)
+		m.sharedSummary.Store(summary)
 		_ = clock.Sleep(ctx, clock.NextTick(reachInterval))
 	}
 	for _, probe := range probes {

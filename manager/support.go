@@ -16,7 +16,7 @@ const logCloseTimeout = 2 * time.Second
 
 // saveLog loads the log of earlier runs and saves this run's log until stop is called. The home must be locked.
 func (m *manager) saveLog() (stop func()) {
-	saved, err := m.recent.Load(m.cfg.Manager.Home)
+	saved, err := m.recentLog.Load(m.cfg.Manager.Home)
 	if err != nil {
 		m.log.Warn("cannot read the log of earlier runs", logkey.Err, err)
 	}
@@ -24,7 +24,7 @@ func (m *manager) saveLog() (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		m.recent.Save(ctx, m.cfg.Manager.Home, saved)
+		m.recentLog.Save(ctx, m.cfg.Manager.Home, saved)
 	}()
 	return func() {
 		cancel()
