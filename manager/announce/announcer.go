@@ -164,7 +164,7 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 		wait = min(wait, maxOutageRetry)
 	}
 	contended := r.problem != nil && in.others.failing
-	backingOff := r.failures > 0 && in.now.Sub(r.failedAt) < r.wait(wait)
+	backingOff := r.failures > 0 && in.now.Sub(r.failedAt) < r.retryDelay(wait)
 	return len(due) > 0 && !r.busy && !backingOff && (!contended || in.others.isTurn(in.now, retryTurn))
 }
 
@@ -270,7 +270,7 @@ func (l *loop) finish(res result) {
 			level = slog.LevelWarn
 		}
 		l.cfg.Log.Log(context.Background(), level, "notification not sent", "to", r.name, logkey.Err, res.err,
-			"again_in", r.wait(maxRetry).Round(time.Second))
+			"again_in", r.retryDelay(maxRetry).Round(time.Second))
 		return
 	}
 	l.counts.Add(countSent, 1)

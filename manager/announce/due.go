@@ -31,7 +31,7 @@ func (t *tracker) due(in input) []notification {
 	p.addHistory()
 	p.addBegins()
 	p.addRepeats()
-	delay := senderDelay(in.others.before, in.noLeader)
+	delay := senderDelay(in.others.rank, in.noLeader)
 	if !slices.ContainsFunc(p.list, func(n notification) bool { return in.now.Sub(n.since) >= delay }) {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
 
 // end adds an alert's end to the list, preceded by its start if the receiver may have missed that.
 func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
-	if a.unsent() && p.isReturn(a) {
+	if a.unsent() && p.isHolderBack(a) {
 		p.begin(a, codeFailover, since)
 	} else if a.unsent() {
 		p.begin(a, cause, since)
@@ -72,18 +72,18 @@ func (p *plan) addBegins() {
 		if a.Closed || a.beginAdded || a.endAdded || now.Sub(a.Began) < a.minAge(p.in) {
 			continue
 		}
-		since := latest(a.Began.Add(a.minAge(p.in)), a.heldAt)
+		since := latest(a.Began.Add(a.minAge(p.in)), a.suppressedAt)
 		switch {
 		case a.BeginSent && p.log[a.key].Cause == "":
 		case a.BeginSent && p.isStillExplained(a):
-			a.heldAt = now
+			a.suppressedAt = now
 		case a.BeginSent: // it has outlasted its cause, and becomes a separate incident
 			p.begin(a, "", since)
-		case !a.Gone.IsZero() && (!a.expires() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
-		case alert.Of(a.Alert.Code).Routine && a.expires() && p.followsFailover(a):
+		case !a.Gone.IsZero() && (!a.isOneOff() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
+		case alert.Of(a.Alert.Code).Routine && a.isOneOff() && p.followsFailover(a):
 			p.log.put(a.key, entry{Alert: new(a.Alert)}, now) // the failover's message covers the missed slots
 		case p.suppresses(a, p.causesFor(a), now):
-			a.heldAt = now
+			a.suppressedAt = now
 		default:
 			p.beginWithEffects(a, since)
 		}
@@ -91,7 +91,7 @@ func (p *plan) addBegins() {
 }
 
 func (p *plan) beginWithEffects(a *trackedAlert, since time.Time) {
-	if cause := causeOf(a, p.causesFor(a), p.in.now); cause != nil && !cause.expires() {
+	if cause := causeOf(a, p.causesFor(a), p.in.now); cause != nil && !cause.isOneOff() {
 		p.begin(a, cause.Alert.Code, since)
 		return
 	}
@@ -115,17 +115,17 @@ func (p *plan) causesFor(effect *trackedAlert) []*trackedAlert {
 // that lasts only for failoverWindow.
 func (p *plan) isStillExplained(a *trackedAlert) bool {
 	observed := a.seenAt.Equal(p.in.now)
-	return !observed || a.expires() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
+	return !observed || a.isOneOff() || slices.ContainsFunc(p.causesFor(a), func(cause *trackedAlert) bool {
 		explains := cause.Alert.Code == p.log[a.key].Cause || alert.Covers(cause.Alert, a.Alert)
-		lasts := !cause.expires() || p.in.now.Sub(a.Began) < failoverWindow
+		lasts := !cause.isOneOff() || p.in.now.Sub(a.Began) < failoverWindow
 		return explains && lasts && !cause.Closed && !cause.endAdded
 	})
 }
 
-// isReturn reports whether an alert's end means that the holder lost in the last failover is back. That is worth
+// isHolderBack reports whether an alert's end means that the holder lost in the last failover is back. That is worth
 // sending even if its absence was reported only in the failover message. Removing the member also ends the alert, but
 // does not count.
-func (p *plan) isReturn(a *trackedAlert) bool {
+func (p *plan) isHolderBack(a *trackedAlert) bool {
 	removed := func(e fsm.Event) bool {
 		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= p.failoverAt.UnixMilli()
 	}
@@ -154,17 +154,17 @@ func (p *plan) addEnds(sending bool) {
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
 		switch {
 		case a.endAdded:
-		case !logged && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !p.isReturn(a)):
+		case !logged && (causes[a] != nil || (partOfFailover || !a.suppressedAt.IsZero()) && !p.isHolderBack(a)):
 			a.Closed = true // the message about its cause is enough
 		case !isDue || !logged && a.isTooBrief(p.in):
-		case a.expires():
+		case a.isOneOff():
 			if a.BeginSent {
 				p.log.put(a.key, entry{}, now)
 			}
 		case causes[a] == nil:
 			p.end(a, "", since)
 			for _, effect := range gone {
-				if causes[effect] == a && p.log[effect.key].Alert != nil && !effect.expires() {
+				if causes[effect] == a && p.log[effect.key].Alert != nil && !effect.isOneOff() {
 					p.end(effect, a.Alert.Code, since)
 				}
 			}

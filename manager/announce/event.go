@@ -49,7 +49,7 @@ func (a *trackedAlert) event(state, cause string) Event {
 	e := Event{
 		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
 		Text: sanitize(current.Text), Hint: wholeHint(current.Hint), Link: sanitize(current.Link), Cause: cause,
-		summary: sanitize(current.Summary), Once: a.expires(),
+		summary: sanitize(current.Summary), Once: a.isOneOff(),
 		Key: sanitize(strings.TrimSuffix(strings.ReplaceAll(a.key, "\x00", "/"), "/")),
 	}
 	if state == Ended {
@@ -108,7 +108,7 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		} else if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
-		if e.Cause == codeFailover || slices.ContainsFunc(events, e.follows) {
+		if e.Cause == codeFailover || slices.ContainsFunc(events, e.isCausedBy) {
 			continue
 		}
 		text := e.line()
@@ -189,7 +189,7 @@ func (e Event) line() string {
 	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
 }
 
-func (e Event) follows(cause Event) bool {
+func (e Event) isCausedBy(cause Event) bool {
 	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
 }
 
@@ -207,7 +207,7 @@ func (e Event) help(all []Event) (lines []string) {
 		lines = append(lines, "  see the manual: "+strings.Join(path, ", "))
 	}
 	for _, effect := range all {
-		if effect.follows(e) {
+		if effect.isCausedBy(e) {
 			lines = append(lines, "- "+withHost(cmp.Or(effect.summary, effect.Text), effect.Host))
 		}
 	}

@@ -63,9 +63,9 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	})
 }
 
-// open reports whether the operator still considers an alert active. A flapping alert is resolved only after a long
-// delay, and must not suppress other alerts all that time.
-func (a *trackedAlert) open(now time.Time) bool {
+// seemsActive reports whether the operator still considers an alert active. A flapping alert is resolved only after a
+// long delay, and must not suppress other alerts all that time.
+func (a *trackedAlert) seemsActive(now time.Time) bool {
 	return !a.Closed && !a.endAdded && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
 
@@ -75,7 +75,9 @@ func (a *trackedAlert) isLocal(now time.Time) bool { return now.Sub(a.seenAt) < 
 // causeOf returns the open alert that is the root cause of effect, or nil.
 func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause *trackedAlert) {
 	for range among { // bounds the chain of causes
-		i := slices.IndexFunc(among, func(a *trackedAlert) bool { return a.open(now) && alert.Covers(a.Alert, effect.Alert) })
+		i := slices.IndexFunc(among, func(a *trackedAlert) bool {
+			return a.seemsActive(now) && alert.Covers(a.Alert, effect.Alert)
+		})
 		if i < 0 {
 			break
 		}
@@ -87,7 +89,7 @@ func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause 
 // inOutage reports whether the operator has been told of an outage that is still open.
 func (t *tracker) inOutage(now time.Time) bool {
 	for _, a := range t.alerts {
-		if !a.unsent() && a.open(now) && a.isLocal(now) && alert.Of(a.Alert.Code).Outage {
+		if !a.unsent() && a.seemsActive(now) && a.isLocal(now) && alert.Of(a.Alert.Code).Outage {
 			return true
 		}
 	}

@@ -58,8 +58,8 @@ func (r *receiver) report() receiverReport {
 	return receiverReport{r.problem != nil || r.unusable != nil, r.tracker.log, r.tracker.active}
 }
 
-// wait returns the retry delay, which exceeds longest only if the destination requested that.
-func (r *receiver) wait(longest time.Duration) time.Duration {
+// retryDelay returns the retry delay, which exceeds longest only if the destination requested that.
+func (r *receiver) retryDelay(longest time.Duration) time.Duration {
 	return max(min(backoff.Delay(firstRetry, maxRetry, r.failures-1), longest), r.retryAfter)
 }
 

@@ -17,7 +17,7 @@ const outageConfirmation = 45 * time.Second
 func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
-		heldOutage := alert.Of(a.Alert.Code).Outage && !a.heldAt.IsZero() && p.production == stopped && !p.in.yielded
+		heldOutage := alert.Of(a.Alert.Code).Outage && !a.suppressedAt.IsZero() && p.production == stopped && !p.in.yielded
 		return !a.BeginSent && !heldOutage || a.beginAdded || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
 	})
 	var times []time.Time

@@ -47,7 +47,7 @@ type senders struct {
 	logs    []sentLog
 	active  []string // keys of the open alerts that live members observe
 	count   int      // number of live members
-	before  int      // how many of them rank before this member
+	rank    int      // how many of them rank before this member
 	failing bool     // at least one cannot deliver to the receiver
 }
 
@@ -73,7 +73,7 @@ func (s *senders) add(r receiverReport, p health.Peer, ranksBefore bool, now tim
 	s.count++
 	s.failing = s.failing || r.Failing
 	if ranksBefore {
-		s.before++
+		s.rank++
 	}
 }
 
@@ -92,7 +92,7 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 // isTurn reports whether it is this member's turn. Sending may begin only early in a turn, so that the next member has
 // time to learn of a success.
 func (s senders) isTurn(now time.Time, length time.Duration) bool {
-	elapsed := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.before)*length
+	elapsed := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.rank)*length
 	return s.count == 0 || elapsed >= 0 && elapsed < length/2
 }
 

@@ -37,7 +37,7 @@ type trackedAlert struct {
 	order                int       // position in the list of alerts, worst first
 	beginAdded, endAdded bool      // in the message that is being planned
 	activeSince          time.Time // when it last became active, as far as this process knows
-	heldAt               time.Time // when it was last suppressed by its cause
+	suppressedAt         time.Time // when it was last suppressed by its cause
 	seenAt               time.Time // when last seen here at a notifiable severity
 	downgradedAt         time.Time // when it fell below the notification threshold
 }
@@ -148,7 +148,7 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		a.downgradedAt, a.seenAt = time.Time{}, in.now
 	}
 	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
-		a.Began, a.heldAt = in.now, time.Time{}
+		a.Began, a.suppressedAt = in.now, time.Time{}
 	}
 	if sent := t.log[key].Alert; sent != nil {
 		current.Since = sent.Since
@@ -217,7 +217,7 @@ func (a *trackedAlert) minAge(in input) time.Duration {
 // endDueAt returns when an alert that is gone counts as resolved.
 func (a *trackedAlert) endDueAt() time.Time {
 	switch {
-	case a.expires():
+	case a.isOneOff():
 		return a.Gone.Add(resolveDelay)
 	case a.Alert.Severity == wire.Critical:
 		return a.Gone.Add(backoff.Delay(resolveDelay, maxCriticalResolveDelay, a.Recurrences))
@@ -229,12 +229,12 @@ func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginAdded }
 
 // restart makes the alert a new incident.
 func (a *trackedAlert) restart(now time.Time) {
-	a.Began, a.heldAt, a.Alert.Since = now, time.Time{}, ""
+	a.Began, a.suppressedAt, a.Alert.Since = now, time.Time{}, ""
 	a.BeginSent, a.Closed, a.WasDue = false, false, false
 }
 
-// expires reports whether the alert describes a past event. Such an alert times out, and its end is not sent.
-func (a *trackedAlert) expires() bool {
+// isOneOff reports whether the alert describes a past event. Such an alert times out, and its end is not sent.
+func (a *trackedAlert) isOneOff() bool {
 	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
 	return alert.Of(a.Alert.Code).Past && !lasting
 }
