@@ -75,11 +75,11 @@ type Config struct {
 // Sender checks and runs action jobs on one member. It is safe for concurrent use.
 type Sender struct {
 	cfg    Config
-	recent recent
+	recent blockCache
 }
 
 // New creates a Sender.
-func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: recent{node: cfg.Node}} }
+func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: blockCache{node: cfg.Node}} }
 
 // ErrLater matches the errors that postpone a run (fsm.EndLater).
 var ErrLater = errors.New("later")

@@ -67,7 +67,7 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 		}
 	}
 	if job, err = r.job(); err == nil {
-		job, err = r.markUnfinalized(ctx, job)
+		job, err = r.markMayRepeat(ctx, job)
 	}
 	if err == nil && job.NeedsProof() {
 		err = r.ruleOutDuplicate(ctx, job)

@@ -26,9 +26,9 @@ const (
 	maxReversible = 1200
 )
 
-// recent caches blocks for a node whose block log is short or absent. It reads them by id while they are reversible,
-// and treats a block as irreversible once it is the node's last irreversible block or an ancestor of it.
-type recent struct {
+// blockCache caches blocks for a node whose block log is short or absent. It reads them by id while they are
+// reversible, and treats a block as irreversible once it is the node's last irreversible block or an ancestor of it.
+type blockCache struct {
 	node Node
 
 	mu           sync.Mutex
@@ -48,7 +48,7 @@ func prunesQuickly(info node.Info) bool {
 
 // read fetches missing blocks from the head backwards, and records which have become irreversible. A block that cannot
 // be fetched leaves a gap, which the search reports.
-func (r *recent) read(ctx context.Context, info node.Info) {
+func (r *blockCache) read(ctx context.Context, info node.Info) {
 	if !prunesQuickly(info) {
 		return
 	}
@@ -76,7 +76,7 @@ func (r *recent) read(ctx context.Context, info node.Info) {
 }
 
 // block returns an irreversible block, if it is cached.
-func (r *recent) block(num uint32) (block, bool) {
+func (r *blockCache) block(num uint32) (block, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b, kept := r.irreversible[num]
@@ -84,7 +84,7 @@ func (r *recent) block(num uint32) (block, bool) {
 }
 
 // firstAfter returns the number of the next irreversible block in the cache, or math.MaxUint32 if there is none.
-func (r *recent) firstAfter(num uint32) uint32 {
+func (r *blockCache) firstAfter(num uint32) uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first := uint32(math.MaxUint32)
@@ -97,7 +97,7 @@ func (r *recent) firstAfter(num uint32) uint32 {
 }
 
 // evictUnneeded drops the irreversible blocks that no search for these transactions needs.
-func (r *recent) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
+func (r *blockCache) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	needed := map[uint32]bool{}
@@ -113,7 +113,7 @@ func (r *recent) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
 	maps.DeleteFunc(r.irreversible, func(num uint32, _ block) bool { return !needed[num] && num+retainedBlocks < lib })
 }
 
-func (r *recent) clear() {
+func (r *blockCache) clear() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reversible, r.irreversible = nil, nil

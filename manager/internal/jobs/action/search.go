@@ -30,7 +30,7 @@ const (
 // search looks for a transaction in irreversible blocks, in order.
 type search struct {
 	node   Node
-	recent *recent
+	recent *blockCache
 	tx     fsm.Transaction
 
 	searched     uint32 // the last block read or skipped

@@ -6,10 +6,10 @@ import (
 	"roundtable/fsm"
 )
 
-// markUnfinalized marks a copy of the job as MayRepeat if its run was due before a majority of the managers started,
+// markMayRepeat marks a copy of the job as MayRepeat if its run was due before a majority of the managers started,
 // since an outage may have lost log entries. Rule [J7] takes over once an upgrade is finalized and a leader has
 // recorded State.Continuity.
-func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
+func (r *run) markMayRepeat(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
 	if state.Continuity.At != 0 || !canReportDoubt {
