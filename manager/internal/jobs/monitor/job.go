@@ -80,7 +80,7 @@ func (j job) askToSettle(d *status.Draft) {
 	d.Detail("; look for it on the chain, then answer with --done or --not-done: roundtable job settle %s", j.Spec.ID)
 }
 
-func (j job) checkDoubt() {
+func (j job) checkInDoubt() {
 	if j.InDoubt() && j.Firing.Tx == nil {
 		d := j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID)
 		if schedule.SkipsDoubt(j.snapshot.State, j.Job) {
@@ -90,7 +90,7 @@ func (j job) checkDoubt() {
 	}
 }
 
-func (j job) outlook() schedule.Outlook {
+func (j job) scheduleStatus() schedule.Outlook {
 	return schedule.Explain(j.snapshot.State, j.Job, j.snapshot.Peers, j.snapshot.Now)
 }
 
@@ -99,7 +99,7 @@ func (j job) checkTransaction() {
 		return
 	}
 	tx, reason := j.Firing.Tx, j.Firing.Text
-	if o := j.outlook(); o.Stuck {
+	if o := j.scheduleStatus(); o.Stuck {
 		reason = o.Waits
 	}
 	j.askToSettle(j.add(wire.AlertJobStuck, "job %s does not know whether its transaction took effect", j.Spec.ID).
@@ -114,7 +114,7 @@ func (j job) checkProgress() {
 	if j.snapshot.Leaderless() || j.isUnresolved() || j.InDoubt() {
 		return
 	}
-	s, id, o := j.snapshot, j.Spec.ID, j.outlook()
+	s, id, o := j.snapshot, j.Spec.ID, j.scheduleStatus()
 	missed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts == 0 })
 	postponed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts > 0 })
 	_, lib := schedule.Head(s.State, s.Peers, s.Now)

@@ -18,7 +18,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Jobs)) {
 		j := job{Job: s.State.Jobs[id], snapshot: s, alerts: alerts}
 		j.checkTransaction()
-		j.checkDoubt()
+		j.checkInDoubt()
 		switch {
 		case j.Disabled:
 		case j.Orphaned():
