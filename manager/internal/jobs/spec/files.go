@@ -43,9 +43,9 @@ type Config struct {
 type Files struct {
 	cfg Config
 
-	mu      sync.Mutex
-	usable  map[string]version // by job; parsed from its current file
-	offered map[string]Job     // by job: the version that the state lists for this member
+	mu     sync.Mutex
+	usable map[string]version // by job; parsed from its current file
+	listed map[string]Job     // by job: the version that the state lists for this member
 
 	// The remaining fields are owned by Run.
 	seen        map[string]*fileState // by file name
@@ -76,7 +76,7 @@ type fileState struct {
 // NewFiles reads the folder once, so that Lookup works immediately. It does not use the cluster yet.
 func NewFiles(cfg Config) *Files {
 	f := &Files{
-		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*fileState{},
+		cfg: cfg, usable: map[string]version{}, listed: map[string]Job{}, seen: map[string]*fileState{},
 		mtimes: map[string]time.Time{},
 	}
 	f.scan(1)
@@ -87,7 +87,7 @@ func NewFiles(cfg Config) *Files {
 func (f *Files) Run(ctx context.Context) {
 	for pause := 0; ; pause-- {
 		if pause <= 0 {
-			pause = f.offer(ctx)
+			pause = f.syncToCluster(ctx)
 		}
 		select {
 		case <-ctx.Done():
@@ -106,7 +106,7 @@ func (f *Files) Lookup(id string) (Job, bool) {
 	defer f.mu.Unlock()
 	current, ok := f.usable[id]
 	listed := state.Jobs[id].Files[f.cfg.Member]
-	if before, was := f.offered[id]; ok && was && before.Digest == listed && current.job.Digest != listed {
+	if before, was := f.listed[id]; ok && was && before.Digest == listed && current.job.Digest != listed {
 		return before, true
 	}
 	return current.job, ok
@@ -118,7 +118,7 @@ func (f *Files) scan(accept int) {
 	if f.folderErr, f.folderScans = found.err, f.folderScans+1; found.err == nil {
 		f.folderScans = 0
 	}
-	if found.unknown {
+	if found.unreadable {
 		return
 	}
 	for name, r := range found.files {
@@ -168,7 +168,7 @@ func (f *Files) drop(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.usable, id)
-	delete(f.offered, id)
+	delete(f.listed, id)
 }
 
 func jobID(file string) string { return strings.TrimSuffix(file, extension) }

@@ -38,15 +38,15 @@ func (r fileContent) same(other fileContent) bool {
 type listing struct {
 	files map[string]fileContent // by file name
 	err   *Error                 // error about the folder itself
-	// unknown means that the folder could not be read, so files is meaningless.
-	unknown bool
+	// unreadable means that the folder could not be read, so files is meaningless.
+	unreadable bool
 }
 
 // readFolder reads all job files. A folder that does not exist has none.
 func readFolder(dir string) listing {
 	name := printable(filepath.Base(dir)) + "/"
 	unreadable := func(cause string) listing {
-		return listing{unknown: true, err: &Error{File: name, Cause: "the folder cannot be read: " + cause,
+		return listing{unreadable: true, err: &Error{File: name, Cause: "the folder cannot be read: " + cause,
 			Hint: "jobs.dir must be a folder that the manager's user can read"}}
 	}
 	info, err := os.Stat(dir)
@@ -78,7 +78,7 @@ func readFolder(dir string) listing {
 		return listing{err: err}
 	}
 	if len(names) > maxFiles {
-		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("it has %d job files", len(names)),
+		return listing{unreadable: true, err: &Error{File: name, Cause: fmt.Sprintf("it has %d job files", len(names)),
 			Hint: fmt.Sprintf("a cluster can have at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
 	}
 	found := listing{files: make(map[string]fileContent, len(names))}

@@ -24,8 +24,9 @@ type syncRound struct {
 	err    error // the first proposal error; nothing is proposed after it
 }
 
-// offer proposes whatever is missing from the cluster state, and returns how many scans to wait before the next call.
-func (f *Files) offer(ctx context.Context) int {
+// syncToCluster proposes whatever is missing from the cluster state, and returns how many scans to wait before the next
+// call.
+func (f *Files) syncToCluster(ctx context.Context) int {
 	r := syncRound{Files: f}
 	if f.folderScans >= scansToReject {
 		r.faults = append(r.faults, f.folderErr.fault())
@@ -98,7 +99,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 	listed, touched := job.Files[r.cfg.Member], r.wasTouched(job, v)
 	if listed == v.job.Digest {
 		r.mu.Lock()
-		r.offered[id] = v.job
+		r.listed[id] = v.job
 		r.mu.Unlock()
 		outdated := job.File != nil && !touched && v.modified.UnixMilli() <= job.File.Modified
 		if job.HasFile(r.cfg.Member) || outdated {
@@ -125,7 +126,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		}
 		r.faults = append(r.faults, s.refusal.fault())
 	}
-	if listed != "" && r.offered[id].Digest != listed { // the file changed while the manager was down
+	if listed != "" && r.listed[id].Digest != listed { // the file changed while the manager was down
 		r.propose(ctx, fsm.WithdrawJobFile{ID: id})
 	}
 }
@@ -135,7 +136,7 @@ var errSuperseded = errors.New("it is older than the version that was last in ef
 // reinstatesOld reports whether proposing a file would reinstate an older version, as when a host returns after the
 // newer file was lost. A file that replaces the newer one while the manager is running is assumed to be intentional.
 func (r *syncRound) reinstatesOld(job fsm.Job, v version) bool {
-	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
+	if job.File == nil || v.job.Digest == job.File.Digest || r.listed[job.Spec.ID].Digest == job.File.Digest {
 		return false
 	}
 	older := v.modified.UnixMilli() < job.File.Modified
