@@ -17,14 +17,14 @@ const (
 // single block may have been orphaned.
 const disagreementThreshold = 3
 
-// verdict summarizes the polls so far.
-type verdict struct {
+// pollSummary summarizes the polls so far.
+type pollSummary struct {
 	health.Outside
 	missingStreak int   // consecutive samples missing from at least one API and found on none
 	problem       error // one API's error, if none is usable
 }
 
-func (v verdict) next(answers []answer, sample chain.Block) verdict {
+func (v pollSummary) next(answers []answer, sample chain.Block) pollSummary {
 	some := func(is func(answer) bool) bool { return slices.ContainsFunc(answers, is) }
 	usable := some(func(a answer) bool { return a.err == nil })
 	v.Running = some(func(a answer) bool { return a.running })
