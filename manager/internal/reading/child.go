@@ -85,7 +85,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { r.sendJobs(ctx, jobs, job) })
 	wg.Go(func() { r.watchChild(ctx, end, job) })
-	log := relay{log: r.cfg.Log}
+	log := logForwarder{log: r.cfg.Log}
 	err = r.runWorker(ctx, node.WorkerConfig{
 		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.handleStatus, Said: log.line,
 	})

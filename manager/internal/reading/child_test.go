@@ -111,7 +111,7 @@ func TestNeeds(t *testing.T) {
 
 func TestRelay(t *testing.T) {
 	var out bytes.Buffer
-	r := relay{log: slog.New(slog.NewTextHandler(&out, nil))}
+	r := logForwarder{log: slog.New(slog.NewTextHandler(&out, nil))}
 	for _, line := range []string{
 		`{"time":"2026-01-01T00:00:00Z","level":"DEBUG","msg":"hidden"}`,
 		`{"time":"2026-01-01T00:00:00Z","level":"WARN","msg":"no upload","block":123456789,"err":"a\nb","again":true}`,

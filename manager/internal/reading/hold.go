@@ -55,12 +55,12 @@ const (
 	caughtUpBacklog = 1 << 20
 )
 
-// resync decides when to restart the node after some of its deep-mind output was lost.
-type resync struct {
+// resyncPlanner decides when to restart the node after some of its deep-mind output was lost.
+type resyncPlanner struct {
 	next time.Time // earliest time to restart; zero if no restart is needed
 }
 
-func (r *resync) due(child childState, state node.State, now time.Time) bool {
+func (r *resyncPlanner) due(child childState, state node.State, now time.Time) bool {
 	switch {
 	case !child.last.NeedsNodeRestart:
 		r.next = time.Time{}

@@ -41,7 +41,7 @@ func TestPlanHold(t *testing.T) {
 }
 
 func TestResync(t *testing.T) {
-	var r resync
+	var r resyncPlanner
 	now := time.Unix(1e9, 0)
 	lost := wire.Reader{NeedsNodeRestart: true}
 	for i, step := range []struct {

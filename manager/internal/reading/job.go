@@ -11,8 +11,9 @@ import (
 	"roundtable/node/reader"
 )
 
-// access is the part of the child's settings (reader.Job) that comes from the cluster state. Changes need no restart.
-type access struct {
+// clusterSettings is the part of the child's settings (reader.Job) that comes from the cluster state. Changes need no
+// restart.
+type clusterSettings struct {
 	chainID  string
 	tokens   map[string]fsm.Token
 	complete bool
@@ -21,8 +22,8 @@ type access struct {
 	peers    map[string]string
 }
 
-func accessOf(s *fsm.State, self string, current bool) access {
-	a := access{
+func accessOf(s *fsm.State, self string, current bool) clusterSettings {
+	a := clusterSettings{
 		chainID: s.Cluster.ChainID, tokens: s.Tokens, complete: current, removed: slices.Sorted(maps.Keys(s.Banned)),
 		admitted: map[string]int64{}, peers: map[string]string{},
 	}
@@ -63,7 +64,7 @@ func (r *Reading) configuredJob() reader.Job {
 }
 
 // applyTo returns job with the cluster-derived fields filled in.
-func (a access) applyTo(job reader.Job) reader.Job {
+func (a clusterSettings) applyTo(job reader.Job) reader.Job {
 	job.ChainID, job.Tokens, job.TokensKnown = a.chainID, a.tokens, a.complete
 	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers
 	return job

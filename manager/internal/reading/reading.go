@@ -46,7 +46,7 @@ type Reading struct {
 	dir string
 
 	runWorker       func(context.Context, node.WorkerConfig) error
-	access          notify.Value[access]
+	access          notify.Value[clusterSettings]
 	child           notify.Value[childState] // written by one goroutine at a time
 	hold            notify.Value[hold]
 	backlog         atomic.Int64 // as measured on disk
@@ -72,7 +72,7 @@ func (r *Reading) Run(ctx context.Context, n Node) {
 	defer cancel() // otherwise wg.Wait would block during a panic
 	wg.Go(func() { r.supervise(ctx) })
 	wg.Go(func() { r.replayGaps(ctx, n) })
-	var resync resync
+	var resync resyncPlanner
 	var console consoleWatch
 	every(ctx, manageInterval, func() {
 		r.manageNode(n)

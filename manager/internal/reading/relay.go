@@ -16,15 +16,15 @@ import (
 	"roundtable/node"
 )
 
-// relay copies the log of one child process to the manager's. It is not safe for concurrent use.
-type relay struct {
+// logForwarder copies the log of one child process to the manager's. It is not safe for concurrent use.
+type logForwarder struct {
 	log *slog.Logger
 	// firstError is the first line that is not a log record: a panic, or a fatal error message.
 	firstError string
 }
 
 // line logs a line of the child's stderr, which is normally a record from slog's JSON handler.
-func (r *relay) line(text []byte) {
+func (r *logForwarder) line(text []byte) {
 	var fields map[string]json.RawMessage
 	var level slog.Level
 	if json.Unmarshal(text, &fields) != nil || level.UnmarshalJSON(fields[slog.LevelKey]) != nil {
@@ -59,7 +59,7 @@ func valueOf(raw json.RawMessage) slog.Value {
 const maxErrorBytes = 400
 
 // explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.
-func (r *relay) explain(err error) error {
+func (r *logForwarder) explain(err error) error {
 	text := "it exited unexpectedly"
 	if failed, ok := errors.AsType[*node.WorkerError](err); ok {
 		text = failed.Text
