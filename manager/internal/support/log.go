@@ -35,8 +35,8 @@ const (
 // lineClass is a class of lines with its own quota, so that a flood from nodeos does not displace the manager's lines,
 // and nodeos' per-block lines do not displace its rare ones.
 type lineClass struct {
-	source string
-	blocks bool
+	source      string
+	aboutBlocks bool
 }
 
 func classOf(l wire.LogLine) lineClass { return lineClass{l.Source, isAboutBlock(l)} }
@@ -149,7 +149,7 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 	}
 	for s, id := range l.lost {
 		// Block lines are discarded all the time, so their gap is reported only on the page where they resume.
-		reportable := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
+		reportable := !s.aboutBlocks || id <= page.Next && slices.Contains(wanted, "info")
 		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && reportable
 	}
 	return page
