@@ -21,10 +21,10 @@ import (
 //
 // One goroutine calls reload; all other methods are safe for concurrent use.
 type keyFile struct {
-	path string
-	copy string // file with the retained keys
-	log  *slog.Logger
-	ring atomic.Pointer[keyRing]
+	path     string
+	copyPath string // file with the retained keys
+	log      *slog.Logger
+	ring     atomic.Pointer[keyRing]
 
 	copied     []string // public keys in the copy
 	unreadable bool     // the last reload could not read the file
@@ -40,12 +40,12 @@ type keyRing struct {
 
 // openKeyFile reads the key file, and the keys that this member's previous process retained.
 func openKeyFile(path, member string, log *slog.Logger) (*keyFile, error) {
-	f := &keyFile{path: path, copy: path + ".retained-" + member, log: log}
+	f := &keyFile{path: path, copyPath: path + ".retained-" + member, log: log}
 	keys, err := gate.ReadKeys(path)
 	if err != nil {
 		return nil, err
 	}
-	retained, err := gate.ReadKeys(f.copy)
+	retained, err := gate.ReadKeys(f.copyPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 		return nil
 	}
 	if len(r.retained) == 0 {
-		if err := os.Remove(f.copy); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(f.copyPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("cannot delete the copy of a removed key: %w", err)
 		}
 		f.copied = nil
@@ -123,7 +123,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 		text = append(text, r.private[public].Export()+"\n"...)
 	}
 	defer clear(text)
-	if err := durable.Write(f.copy, text); err != nil {
+	if err := durable.Write(f.copyPath, text); err != nil {
 		return fmt.Errorf("a restart would lose the removed key, so put it back in the key file: %w", err)
 	}
 	f.copied = r.retained

@@ -88,7 +88,7 @@ func TestARemovedKeyStaysWhileItIsNeeded(t *testing.T) {
 	if _, err := r.Sign(t.Context(), [32]byte{1}, old.Public().String()); err == nil {
 		t.Error("it signs with the dropped key")
 	}
-	if _, err := os.Stat(r.copy); !os.IsNotExist(err) {
+	if _, err := os.Stat(r.copyPath); !os.IsNotExist(err) {
 		t.Errorf("the copy of the dropped key: %v", err)
 	}
 }
@@ -102,7 +102,7 @@ func TestAKeyThatIsPutBackIsNoLongerRetained(t *testing.T) {
 	r.restart()
 	r.reload(anyKey)
 	r.signsWith(old, next)
-	if _, err := os.Stat(r.copy); !os.IsNotExist(err) || len(r.ring.Load().retained) > 0 {
+	if _, err := os.Stat(r.copyPath); !os.IsNotExist(err) || len(r.ring.Load().retained) > 0 {
 		t.Errorf("copy: %v, retained: %q", err, r.ring.Load().retained)
 	}
 }
@@ -136,7 +136,7 @@ func TestAnUnusableKeyFileChangesNoKey(t *testing.T) {
 func TestACopyThatCannotBeSavedIsReported(t *testing.T) {
 	old, next := newKey(t), newKey(t)
 	r := newKeyFileRig(t, old)
-	if err := os.Mkdir(r.copy, 0o700); err != nil {
+	if err := os.Mkdir(r.copyPath, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	r.write(next)
