@@ -31,7 +31,7 @@ func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging stri
 		if err := os.RemoveAll(staging); err != nil {
 			return "", err
 		}
-		if err := t.writeInto(staging); err != nil {
+		if err := t.prepareFolder(staging); err != nil {
 			return "", errors.Join(err, os.RemoveAll(staging))
 		}
 		root, err := os.OpenRoot(staging)
@@ -116,11 +116,11 @@ func unpackFile(
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(fill(ctx, f, r, reserveSpace), f.Close())
+	return errors.Join(copySparse(ctx, f, r, reserveSpace), f.Close())
 }
 
-// fill copies r to a new file, leaving holes for blocks of zeros.
-func fill(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
+// copySparse copies r to a new file, leaving holes for blocks of zeros.
+func copySparse(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
 	buffer, zeros := make([]byte, sparseBlockSize), make([]byte, sparseBlockSize)
 	for at := int64(0); ; {
 		if err := ctx.Err(); err != nil {

@@ -57,7 +57,7 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	if err != nil || j.Stage != "" {
 		return err
 	}
-	if err := b.repos.ready(ctx, t, report); err != nil {
+	if err := b.repos.checkReady(ctx, t, report); err != nil {
 		return err
 	}
 	files, dir, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileChanged })
@@ -242,7 +242,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if err != nil || j.Stage != "" {
 		return err
 	}
-	if err := b.repos.ready(ctx, t, report); err != nil {
+	if err := b.repos.checkReady(ctx, t, report); err != nil {
 		return err
 	}
 	if err := b.node.LockSnapshots(ctx); err != nil {

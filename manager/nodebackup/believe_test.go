@@ -151,7 +151,7 @@ func TestTheCatalogueKnowsTheLatest(t *testing.T) {
 	s := fsm.New()
 	s.Cluster.ChainID = chain
 	r.updater.cluster.Store(s)
-	if id, err := v.starter.latest(t.Context()); id != "" || err != nil {
+	if id, err := v.starter.latestSnapshotID(t.Context()); id != "" || err != nil {
 		t.Errorf("of a cluster that has made none: %q, %v", id, err)
 	}
 	of := fsm.Stored{ChainID: chain, Head: 10, Manifest: chain}
@@ -159,7 +159,7 @@ func TestTheCatalogueKnowsTheLatest(t *testing.T) {
 		"a": {ID: "a", Repository: "main", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: of},
 		"b": {ID: "b", Repository: "main", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: of},
 	}
-	if id, err := v.starter.latest(t.Context()); id != "a" || err != nil {
+	if id, err := v.starter.latestSnapshotID(t.Context()); id != "a" || err != nil {
 		t.Errorf("%q, %v", id, err)
 	}
 }

@@ -46,7 +46,7 @@ func (s *starter) fetchInitial(
 		}
 		data.staging, data.snapshot, err = s.bootstrapBackup(ctx, id, b.Backup == "")
 	case source == startplan.Latest:
-		if id, err = s.latest(ctx); err != nil || id == "" {
+		if id, err = s.latestSnapshotID(ctx); err != nil || id == "" {
 			return data, cmp.Or(err, errNoLatest)
 		}
 		data.label = "chain snapshot " + id
@@ -54,7 +54,7 @@ func (s *starter) fetchInitial(
 	case source == startplan.Archive:
 		data.staging, err = s.unpacker.archive(ctx, b, staging)
 	case source == startplan.Script:
-		data.staging, err = s.script(ctx, b.Script, staging)
+		data.staging, err = s.runScript(ctx, b.Script, staging)
 	default:
 		if err := redact.CheckPath(b.Genesis); err != nil {
 			return data, hint.With(fmt.Errorf("bootstrap.genesis: %w", err), "specify a file on this host, not a URL")
@@ -122,9 +122,9 @@ func (s *starter) repository() string {
 	return b.Repository
 }
 
-// latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalog is authoritative. The
-// repository is listed only if the catalog has no backup from it, as in a new cluster.
-func (s *starter) latest(ctx context.Context) (string, error) {
+// latestSnapshotID finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalog is
+// authoritative. The repository is listed only if the catalog has no backup from it, as in a new cluster.
+func (s *starter) latestSnapshotID(ctx context.Context) (string, error) {
 	l, _ := readLogs(s.paths) // a node without blocks may still have state history or traces
 	chain, err := s.chain()
 	if err != nil {
@@ -165,8 +165,8 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// script runs bootstrap.script to fill the staging folder.
-func (s *starter) script(ctx context.Context, script, staging string) (string, error) {
+// runScript runs bootstrap.script to fill the staging folder.
+func (s *starter) runScript(ctx context.Context, script, staging string) (string, error) {
 	if err := s.cfg().CheckProgram(script); err != nil {
 		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}

@@ -59,7 +59,7 @@ func TestAHarmfulRuleIsKnownUntilItIsSeenToBeGone(t *testing.T) {
 	task := operations.BackupTask{Task: fsm.Task{Repository: "far"}}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	backUp := func() { _ = repos.ready(ended, task, quiet) } // even one that fails
+	backUp := func() { _ = repos.checkReady(ended, task, quiet) } // even one that fails
 	known := func() bool { return strings.Contains(runner.HarmfulRules()["far"].Detail, `rule "tidy" expires`) }
 	use("backups")
 	restart()

@@ -60,7 +60,7 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 		return "", false
 	}
 	c := s.cfg().Backup
-	if r := s.currentRejection(); r != nil && r.restored { // any other backup would fail on the same block log
+	if r := s.currentRejection(); r != nil && r.restoreFailed { // any other backup would fail on the same block log
 		return reason, false
 	}
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0

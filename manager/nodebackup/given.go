@@ -140,7 +140,7 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 			return b.Snapshot, checkComplete(b.Snapshot)
 		}
 		to := u.paths.BootSnapshot()
-		if err := t.writeInto(filepath.Dir(to)); err != nil {
+		if err := t.prepareFolder(filepath.Dir(to)); err != nil {
 			return "", err
 		}
 		// The previous file is kept until the whole source has been read, because the node may have nothing else to

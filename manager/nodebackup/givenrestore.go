@@ -194,5 +194,5 @@ func (b *backups) copyToLocal(ctx context.Context, path string) error {
 		return err
 	}
 	defer from.Close()
-	return b.data.PlaceBootSnapshot(func(to *os.File) error { return fill(ctx, to, from, func(int64) error { return nil }) })
+	return b.data.PlaceBootSnapshot(func(to *os.File) error { return copySparse(ctx, to, from, func(int64) error { return nil }) })
 }

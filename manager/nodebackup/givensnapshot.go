@@ -38,13 +38,13 @@ func isUncompressed(plain snapshotfile.File) bool {
 	return !plain.Packed && inflate.Format(plain.Head) == ""
 }
 
-// writeSnapshot unpacks the chain snapshot into a file, which must be in the folder passed to writeInto.
+// writeSnapshot unpacks the chain snapshot into a file, which must be in the folder passed to prepareFolder.
 func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
 	err := plain.Unwrap(func(snapshot io.Reader) error {
 		if err := to.Truncate(0); err != nil { // a better match later in a .tar replaces an earlier one
 			return err
 		}
-		return fill(ctx, to, snapshot, t.reserveSpace)
+		return copySparse(ctx, to, snapshot, t.reserveSpace)
 	})
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (t *transfer) copySnapshot(ctx context.Context, to string) error {
 		return err
 	}
 	defer plain.Close()
-	if err := t.writeInto(filepath.Dir(to)); err != nil {
+	if err := t.prepareFolder(filepath.Dir(to)); err != nil {
 		return err
 	}
 	if isUncompressed(plain) && t.in.Fetched {

@@ -51,8 +51,9 @@ func (t *transfer) run(ctx context.Context, unpack unpackFunc) (path string, err
 	return path, hint.With(err, download.Hint(err))
 }
 
-// writeInto creates the folder to unpack into. It fails if an earlier attempt has shown that there is not enough space.
-func (t *transfer) writeInto(dir string) error {
+// prepareFolder creates the folder to unpack into. It fails if an earlier attempt has shown that there is not enough
+// space.
+func (t *transfer) prepareFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil { // the mode that nodeos uses
 		return err
 	}

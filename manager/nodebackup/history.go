@@ -105,8 +105,8 @@ func givenSnapshots(dir string) (paths []string) {
 
 // rejection records that nodeos rejected a block log. It expires when the log changes.
 type rejection struct {
-	log, index time.Time // modification times
-	restored   bool      // restoring a backup did not help
+	log, index    time.Time // modification times
+	restoreFailed bool      // restoring a backup did not help
 }
 
 func rejectionOf(l node.Layout) rejection {
@@ -133,7 +133,7 @@ func (s *starter) recordRejection(exit node.Exit, swap nodedata.Swap) {
 	s.forgetRepairedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
 		r := rejectionOf(s.paths.Layout())
-		r.restored = known != nil && known.restored || swap.Operation != 0 && !isUnlinkable(exit)
+		r.restoreFailed = known != nil && known.restoreFailed || swap.Operation != 0 && !isUnlinkable(exit)
 		s.rejection.Store(&r)
 	}
 }

@@ -84,7 +84,7 @@ func TestALostRepository(t *testing.T) {
 	state := fsm.New()
 	state.Backups = map[string]fsm.Backup{"one": {ID: "one", Repository: "main", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone}}
 	r.updater.cluster.Store(state)
-	id, err := v.starter.latest(ctx)
+	id, err := v.starter.latestSnapshotID(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestALostRepository(t *testing.T) {
 		t.Error(err)
 	}
 	r.updater.cluster.Store(fsm.New())
-	if id, err := v.starter.latest(ctx); id != "" || err != nil {
+	if id, err := v.starter.latestSnapshotID(ctx); id != "" || err != nil {
 		t.Errorf("%q, %v", id, err)
 	}
 	if err := v.Prepare(ctx, task(6, fsm.KindBackup, fsm.CopiesData, "six"), quiet); err != nil {

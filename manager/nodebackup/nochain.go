@@ -52,7 +52,7 @@ func (s *starter) missingSourceReason(since time.Time) string {
 	facts := v.facts(v.state())
 	plan := startplan.Choose(facts)
 	rejection := s.currentRejection()
-	restore := plan.Source == startplan.Restore && (rejection == nil || !rejection.restored)
+	restore := plan.Source == startplan.Restore && (rejection == nil || !rejection.restoreFailed)
 	s.heldForRestore.Store(restore)
 	switch {
 	case restore:

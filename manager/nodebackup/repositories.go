@@ -212,8 +212,8 @@ func progressText(task string, p backup.Progress) string {
 	return text
 }
 
-// ready checks that the repository can store a backup, before the node is touched.
-func (r *repositories) ready(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+// checkReady checks that the repository can store a backup, before the node is touched.
+func (r *repositories) checkReady(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	r.rules.request(t.Repository)
 	j, err := r.job(t.Repository, worker.DoReady, t.Backup)
 	if err != nil {

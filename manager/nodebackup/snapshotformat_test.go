@@ -52,7 +52,7 @@ func TestSnapshotsAsToolsPackThem(t *testing.T) {
 			f, err := os.Create(filepath.Join(dir, "s.bin"))
 			if err == nil {
 				defer f.Close()
-				err = fill(t.Context(), f, bytes.NewReader(want), unbounded)
+				err = copySparse(t.Context(), f, bytes.NewReader(want), unbounded)
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -67,11 +67,11 @@ var errNoRoom = errors.New("not enough disk space")
 
 // shortage describes a lack of disk space or memory. It matches errNoRoom.
 type shortage struct {
-	need       // the total needed; dir is "" for memory
-	free, keep int64
+	need           // the total needed; dir is "" for memory
+	free, reserved int64
 }
 
-func (s *shortage) missing() int64 { return s.bytes + s.keep - s.free }
+func (s *shortage) missing() int64 { return s.bytes + s.reserved - s.free }
 
 func (s *shortage) Is(target error) bool { return target == errNoRoom }
 
@@ -88,7 +88,7 @@ func (s *shortage) details() string {
 		text += meter.FormatSize(s.bytes) + " are needed and "
 	}
 	return text + fmt.Sprintf("%s must be left for nodeos, but only %s are free in %s",
-		meter.FormatSize(s.keep), meter.FormatSize(s.free), cmp.Or(s.dir, "memory"))
+		meter.FormatSize(s.reserved), meter.FormatSize(s.free), cmp.Or(s.dir, "memory"))
 }
 
 // check returns a *shortage if the work does not fit, or another error if measuring fails.
@@ -131,9 +131,9 @@ func (d diskSpace) checkDisk(w work, n need) error {
 	} else if err != nil {
 		return err
 	}
-	s := &shortage{need: n, free: int64(min(free, maxBytes)), keep: d.reserve(n.dir)}
+	s := &shortage{need: n, free: int64(min(free, maxBytes)), reserved: d.reserve(n.dir)}
 	if disk, err := fsutil.SpaceOf(n.dir); err == nil && w.optional {
-		s.keep += int64(disk.Total / marginDivisor)
+		s.reserved += int64(disk.Total / marginDivisor)
 	}
 	if s.missing() <= 0 {
 		return nil
@@ -151,9 +151,9 @@ func (d diskSpace) checkMemory(w work, n need) error {
 		s.free += m.Swap
 	} else {
 		state := d.state()
-		s.keep = withGrowth(state.bytes()) - state.bytes()
+		s.reserved = withGrowth(state.bytes()) - state.bytes()
 		if !inMemory(d.paths.Layout().State) {
-			s.keep += state.cached()
+			s.reserved += state.cached()
 		}
 	}
 	if s.missing() <= 0 {

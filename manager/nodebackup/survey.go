@@ -63,7 +63,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 		f.Backup = v.candidate(v.bestBackup())
 	}
 	if v.logs.blocks.Empty() {
-		f.Initial = v.initial()
+		f.Initial = v.initialSource()
 		allBlocks := f.Initial.Source == startplan.Genesis || f.Initial.Source == startplan.Archive ||
 			f.Initial.Source == startplan.Arguments && !v.oneOffArgs.has(optSnapshot)
 		f.WritesHistory = v.paths.WritesHistory(allBlocks)
@@ -83,7 +83,7 @@ func (v survey) state() startplan.State {
 // data.
 func (v survey) bootstrapFacts() startplan.Facts {
 	f := v.facts(v.state())
-	f.Initial = v.initial()
+	f.Initial = v.initialSource()
 	return f
 }
 
@@ -200,8 +200,8 @@ func (v survey) restoreHasFailed() bool {
 // URL. Such a source is fetched again only if the node's own snapshots are too old.
 const assumedAge = 48 * time.Hour
 
-// initial returns the first source in the configuration that applies.
-func (v survey) initial() startplan.Initial {
+// initialSource returns the first source in the configuration that applies.
+func (v survey) initialSource() startplan.Initial {
 	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
 	initialFrom := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{

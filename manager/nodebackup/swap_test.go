@@ -60,7 +60,7 @@ func TestNothingMovesIntoWhatMayVanish(t *testing.T) {
 		"archive": func() (string, error) {
 			return v.starter.unpacker.archive(t.Context(), config.Bootstrap{Archive: archive}, side)
 		},
-		"script": func() (string, error) { return v.starter.script(t.Context(), script, side) },
+		"script": func() (string, error) { return v.starter.runScript(t.Context(), script, side) },
 	} {
 		ops = nil
 		dir, err := fill()
