@@ -51,7 +51,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return true, false
 	}
 	if dir := filepath.Dir(log); m.isShortLog(dir) {
-		passed := m.hasPassed(dir)
+		passed := m.nodeIsPastLog(dir)
 		return passed, !passed
 	}
 	return m.paths.Layout().Supersedes(log)
@@ -158,19 +158,19 @@ func (m *Mover) asideFolders() []string {
 	return all
 }
 
-// settledAside returns when a folder was set aside. ok is false if Roundtable did not create it, or if a Swap may still
+// setAsideAt returns when a folder was set aside. ok is false if Roundtable did not create it, or if a Swap may still
 // restore it.
-func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
+func (m *Mover) setAsideAt(name string) (at time.Time, ok bool) {
 	at, err := time.Parse(asideTimeLayout, name[:min(len(asideTimeLayout), len(name))])
 	s, unsettled := m.Unsettled()
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is like settledAside, but ok also means that the folder's expendable files may be deleted. They are kept
+// droppable is like setAsideAt, but ok also means that the folder's expendable files may be deleted. They are kept
 // while another Swap is uncommitted, because the blocks that supersede them could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
-	at, ok = m.settledAside(name)
+	at, ok = m.setAsideAt(name)
 	s, unsettled := m.Unsettled()
 	safe := !unsettled || len(s.Only) == 1 || strings.HasSuffix(name, SuffixDirty)
 	return at, ok && safe && !m.hasUnusableLog(dir)
@@ -196,7 +196,7 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	var kept Kept
 	for _, folder := range m.asideFolders() {
 		for _, name := range Subfolders(folder) {
-			at, settled := m.settledAside(name)
+			at, settled := m.setAsideAt(name)
 			if !settled || ctx.Err() != nil {
 				continue
 			}

@@ -65,8 +65,8 @@ func blocksIn(dir string) (node.Contents, error) {
 	return layout.Holds()
 }
 
-// hasPassed reports whether the node's block log has reached the end of a set-aside one.
-func (m *Mover) hasPassed(dir string) bool {
+// nodeIsPastLog reports whether the node's block log has reached the end of a set-aside one.
+func (m *Mover) nodeIsPastLog(dir string) bool {
 	previous, err := blocksIn(dir)
 	if err != nil {
 		return false

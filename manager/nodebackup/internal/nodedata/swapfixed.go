@@ -29,8 +29,8 @@ import (
 // innerAsideFolder is the subfolder for previous data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
 
-// locate records which of a swap's folders cannot be renamed, and which paths must never move.
-func (m *Mover) locate(s *Swap) {
+// recordFixedFolders records which of a swap's folders cannot be renamed, and which paths must never move.
+func (m *Mover) recordFixedFolders(s *Swap) {
 	l := m.paths.Layout()
 	s.Shared = l.State != m.paths.Data("state")
 	for _, path := range []string{
@@ -44,7 +44,7 @@ func (m *Mover) locate(s *Swap) {
 	}
 	names := s.names()
 	if len(s.Only) == 0 && l.Retained != l.Blocks {
-		s.fixAt(retainedFolder, nodedirs.Resolve(l.Retained))
+		s.markFixed(retainedFolder, nodedirs.Resolve(l.Retained))
 		s.Spared = append(s.Spared, s.Fixed[retainedFolder]) // it may be inside the blocks folder
 	}
 	for _, name := range names {
@@ -55,7 +55,7 @@ func (m *Mover) locate(s *Swap) {
 		all, _ := contentsOf(dir) // the move will report any error
 		own, _ := s.contents(name, nodedirs.Resolve(dir))
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
-			s.fixAt(name, nodedirs.Resolve(dir))
+			s.markFixed(name, nodedirs.Resolve(dir))
 		}
 	}
 }
@@ -76,7 +76,7 @@ func (s *Swap) contents(name, dir string) ([]string, error) {
 	}), err
 }
 
-func (s *Swap) fixAt(name, dir string) {
+func (s *Swap) markFixed(name, dir string) {
 	if s.Fixed == nil {
 		s.Fixed = map[string]string{}
 	}
