@@ -61,7 +61,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 		return "it runs in different folders"
 	case errors.Join(err, err1, err2) != nil:
 		return "its configuration cannot be checked: " + reason(cmp.Or(err, err1, err2))
-	case !bytes.Equal(allEnabled(logging), allEnabled(b.logging)):
+	case !bytes.Equal(enableAllLoggers(logging), enableAllLoggers(b.logging)):
 		return "it runs with a different logging.json"
 	}
 	for _, option := range gateOptions {
@@ -72,9 +72,9 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	return ""
 }
 
-// allEnabled normalizes logging.json to ignore a disabled default logger, which older managers allowed. The gate's
-// loggers were always enabled.
-func allEnabled(logging []byte) []byte {
+// enableAllLoggers normalizes logging.json to ignore a disabled default logger, which older managers allowed. The
+// gate's loggers were always enabled.
+func enableAllLoggers(logging []byte) []byte {
 	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
 
@@ -105,7 +105,7 @@ func providedKeys(ini []byte, match func(key, provider string) bool) (keys []str
 
 // withLegacyDefaults returns the files that a relay is running with, if they differ from b only in an older
 // manager's defaults: a limit on incoming peers, and debug logging. Neither is worth a restart.
-func withLegacyDefaults(k node.Kept, b built, loggers string) built {
+func withLegacyDefaults(k node.Kept, b builtFiles, loggers string) builtFiles {
 	debug, _ := node.BuildLogging([]byte(loggers)) // already validated when b was built
 	for _, text := range [][]byte{b.Text, bytes.Replace(b.Text, []byte(noClientLimit), nil, 1)} {
 		if k.StartedWith(text, debug) {

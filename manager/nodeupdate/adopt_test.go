@@ -26,7 +26,7 @@ func TestASuccessorKeepsTheNodeAsItFindsIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
 			first := noderig.Must[*Updater](t)(r.openHome())
-			runs := noderig.Must[built](t)(first.adopted.build(first.Settings, version{}))
+			runs := noderig.Must[builtFiles](t)(first.adopted.build(first.Settings, version{}))
 			ini := files.Write(t, filepath.Join(files.Mkdir(t, r.Cfg.Node.ConfigDir), "config.ini"), runs.Text)
 			files.Write(t, filepath.Join(r.Cfg.Node.ConfigDir, "logging.json"), runs.logging)
 

@@ -115,7 +115,7 @@ func (u *Updater) awaitConfigMap(ctx context.Context) {
 		return
 	}
 	select {
-	case <-u.answered:
+	case <-u.configMapAnswered:
 	case <-time.After(firstResponseTimeout):
 	case <-ctx.Done():
 	}
@@ -130,9 +130,9 @@ func (u *Updater) updateConfigMap(m kube.ConfigMap, file string, text []byte, er
 		u.configMapState = configMapState{file: file}
 	}
 	select {
-	case <-u.answered:
+	case <-u.configMapAnswered:
 	default:
-		close(u.answered)
+		close(u.configMapAnswered)
 	}
 	before := u.configMapState
 	if u.configMapState.problem = ""; err != nil {

@@ -84,7 +84,7 @@ func (c configuration) encode() []byte {
 
 // read loads the configuration from disk, applies an overlay, and builds the files for a version. The caller holds
 // u.mu, unless nothing is running yet.
-func (u *Updater) read(overlay string, previous configuration, v version) (local configuration, b built, err error) {
+func (u *Updater) read(overlay string, previous configuration, v version) (local configuration, b builtFiles, err error) {
 	c := u.Config()
 	local = configuration{Path: c.Node.Path, Overlay: overlay, Args: slices.Clone(c.Node.Args),
 		Env: maps.Clone(c.Node.Env), Peers: slices.Clone(c.Node.Peers)}
@@ -118,8 +118,8 @@ func (u *Updater) ownLines() (lines, from string, err error) {
 // loggingFile returns the path of the optional file with an operator's loggers.
 func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home, "logging.json") }
 
-// built holds the files that nodeos reads at startup.
-type built struct {
+// builtFiles holds the files that nodeos reads at startup.
+type builtFiles struct {
 	node.Built
 	logging    []byte
 	state      statesize.Setup
@@ -128,14 +128,14 @@ type built struct {
 
 // build generates the files that nodeos needs to start version v. Later layers take precedence: template, cluster
 // overlay, version overlay, roundtable's settings.
-func (c configuration) build(settings node.Settings, v version) (built, error) {
+func (c configuration) build(settings node.Settings, v version) (builtFiles, error) {
 	// A private key in the overlay would appear in the cluster's log and in API responses with the configuration.
 	if key := privateKeyOption(c.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which anyone can read", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
+		return builtFiles{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which anyone can read", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}
 	// A version's overlay is the same on all members, and two nodes that share a key cast conflicting votes.
 	if key := privateKeyOption(v.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
+		return builtFiles{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this key as compromised"}
 	}
 	buildLogging := node.BuildLogging
 	if settings.Leap5 {
@@ -148,7 +148,7 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	text, err := node.Lay(node.Layer{Name: cmp.Or(c.from, "node.config_template"), Text: c.Template}, node.Layer{Name: "the cluster's overlay", Text: c.Overlay},
 		node.Layer{Name: "config of run.toml, version " + v.Tag, Text: v.Overlay})
 	if err != nil {
-		return built{}, err
+		return builtFiles{}, err
 	}
 	settings.Template, settings.Peers, settings.Args = text, c.Peers, slices.Concat(c.Args, v.Args)
 	if isRelay(settings) {
@@ -157,10 +157,10 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	settings.Keys = c.signingKeys(settings.Keys)
 	b, err := node.Build(settings)
 	if err != nil {
-		return built{}, err
+		return builtFiles{}, err
 	}
 	logging, err := buildLogging([]byte(c.Logging))
-	return built{b, logging, stateOf(b.Text, settings.Args), c.sizeSource(v)}, err
+	return builtFiles{b, logging, stateOf(b.Text, settings.Args), c.sizeSource(v)}, err
 }
 
 func isRelay(s node.Settings) bool { return s.DeepMind == nil && len(s.Producers) == 0 }
@@ -200,11 +200,11 @@ func reason(err error) string {
 // for concurrent use.
 type configs struct {
 	dir string
-	kept
+	configIndex
 }
 
-// kept records the role of each stored configuration, in a single file so that updates are atomic.
-type kept struct {
+// configIndex records the role of each stored configuration, in a single file so that updates are atomic.
+type configIndex struct {
 	Adopted string `json:"adopted,omitempty"` // hash of the configuration for the next start
 	Before  string `json:"before,omitempty"`  // hash of the previous one
 	Refused string `json:"refused,omitempty"` // hash of one that the cluster records as failed on this member
@@ -221,7 +221,7 @@ type kept struct {
 	Others map[string]string `json:"others,omitempty"`
 }
 
-func (k kept) same(o kept) bool {
+func (k configIndex) same(o configIndex) bool {
 	others := maps.Equal(k.Others, o.Others)
 	k.Others, o.Others = nil, nil
 	return others && reflect.DeepEqual(k, o)
@@ -243,7 +243,7 @@ func openConfigs(dir string) (*configs, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("configurations: %w", err)
 	}
-	if err := json.Unmarshal(text, &c.kept); err != nil {
+	if err := json.Unmarshal(text, &c.configIndex); err != nil {
 		return nil, hint.With(fmt.Errorf("%s: %w", filepath.Join(dir, keptFile), err),
 			"remove it; the node then starts with the configuration on disk")
 	}
@@ -251,16 +251,16 @@ func openConfigs(dir string) (*configs, error) {
 }
 
 // update applies a change to c.kept, persisting it first.
-func (c *configs) update(change func(*kept)) error {
-	next := c.kept
-	if change(&next); next.same(c.kept) {
+func (c *configs) update(change func(*configIndex)) error {
+	next := c.configIndex
+	if change(&next); next.same(c.configIndex) {
 		return nil
 	}
 	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail
 	if err := durable.Write(filepath.Join(c.dir, keptFile), append(text, '\n')); err != nil {
 		return fmt.Errorf("configurations: %w", err)
 	}
-	c.kept = next
+	c.configIndex = next
 	return nil
 }
 
@@ -296,7 +296,7 @@ func (c *configs) get(hash string) (conf configuration, err error) {
 
 // adopt selects a stored configuration for the node's next start.
 func (c *configs) adopt(hash string) error {
-	return c.update(func(k *kept) {
+	return c.update(func(k *configIndex) {
 		if k.Adopted != hash {
 			k.Adopted, k.Before = hash, k.Adopted
 		}

@@ -61,7 +61,7 @@ func TestConfigsAreKept(t *testing.T) {
 	}
 	c = noderig.Must[*configs](t)(openConfigs(dir))
 	if c.Adopted != all[1] || c.Before != all[0] {
-		t.Errorf("after a restart: %+v", c.kept)
+		t.Errorf("after a restart: %+v", c.configIndex)
 	}
 	for i, hash := range all {
 		conf, err := c.get(hash)

@@ -49,18 +49,18 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if st.State == node.StateRunning {
-		u.pending, u.keyTaken = "", false
-		if err := u.configs.update(func(k *kept) { k.Worked = u.view.Load().Config }); err != nil {
+		u.writtenWhileDown, u.keyTaken = "", false
+		if err := u.configs.update(func(k *configIndex) { k.Worked = u.view.Load().Config }); err != nil {
 			u.Log.Warn("cannot record which configuration the node started with", logkey.Err, err)
 		}
 		return ""
 	}
-	switch disk, k := u.onDisk, u.configs.kept; {
+	switch disk, k := u.onDisk, u.configs.configIndex; {
 	case !cannotStart(st), disk == k.Refused:
 	case disk == k.Adopted && u.keyTaken:
 		u.keyTaken = false // Prepare sets it again if necessary
 		return disk
-	case disk != k.Adopted && (disk == u.pending || k.Worked != k.Adopted):
+	case disk != k.Adopted && (disk == u.writtenWhileDown || k.Worked != k.Adopted):
 		return disk
 	}
 	return ""
@@ -71,13 +71,13 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	me, k := u.Config().Manager.ID, u.configs.kept
+	me, k := u.Config().Manager.ID, u.configs.configIndex
 	introducedIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
 	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
 		!slices.ContainsFunc(s.Remembered(), introducedIt) {
 		return ""
 	}
-	u.pending = ""
+	u.writtenWhileDown = ""
 	return k.Worked
 }
 
@@ -87,7 +87,7 @@ func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	conf, k := u.adopted, u.configs.kept
+	conf, k := u.adopted, u.configs.configIndex
 	if !cannotStart(st) || k.Worked == k.Adopted || s.Cluster.Proven == nil || conf.Overlay != s.Cluster.Overlay {
 		return ""
 	}

@@ -105,7 +105,7 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 			t.Errorf("%s: %q", st, got)
 		}
 	}
-	h.pending = third // as if written while the node was down
+	h.writtenWhileDown = third // as if written while the node was down
 	if got := h.fallbackConfig(node.Status{State: node.StateBackoff, LastExit: died}); got != "" {
 		t.Errorf("a node that will restart automatically: %q", got)
 	}
@@ -114,7 +114,7 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 			t.Errorf("%s: %q", st, got)
 		}
 	}
-	if h.fallbackConfig(node.Status{State: node.StateRunning}); h.pending != "" {
+	if h.fallbackConfig(node.Status{State: node.StateRunning}); h.writtenWhileDown != "" {
 		t.Error("it came up, and what came before is still tried")
 	}
 }

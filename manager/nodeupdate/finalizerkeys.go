@@ -29,7 +29,7 @@ func othersKeys(s *fsm.State, me string) map[string]string {
 
 // checkKeys rejects keys that belong to another member's node, because even a paused node votes, and two nodes that
 // share a key cast conflicting votes.
-func (k kept) checkKeys(keys []string) error {
+func (k configIndex) checkKeys(keys []string) error {
 	for _, key := range keys {
 		if id, ok := k.Others[key]; ok {
 			return &node.ConfigError{
@@ -54,7 +54,7 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	}
 	u.reportNotStarted(err)
 	select {
-	case u.clashed <- struct{}{}:
+	case u.keyConflict <- struct{}{}:
 	default:
 	}
 	return true

@@ -54,7 +54,7 @@ func TestAnothersFinalizerKey(t *testing.T) {
 
 	h = noderig.Must[*Updater](t)(r.openHome())
 	if v := h.View(); v.Config != first || h.configs.Others[blsKey] != "m2" {
-		t.Errorf("adopted at a start: %+v, %+v", v, h.configs.kept)
+		t.Errorf("adopted at a start: %+v, %+v", v, h.configs.configIndex)
 	}
 	if err := h.switchTo(version{Tag: "genesis"}, noderig.Must[configuration](t)(h.configOf(own))); err != nil { // adopted before the other member had the key
 		t.Fatal(err)
@@ -68,8 +68,8 @@ func TestAnothersFinalizerKey(t *testing.T) {
 	if err := h.Prepare(t.Context(), p); err != nil || !slices.Equal(*h.finalizers.Load(), []string{blsKey}) || h.View().Runs != "genesis" {
 		t.Errorf("when nobody else has it: %v, keys %q, %+v", err, *h.finalizers.Load(), h.View())
 	}
-	if len(h.configs.Others) != 0 || !noderig.Must[*configs](t)(openConfigs(h.configs.dir)).same(h.configs.kept) {
-		t.Errorf("kept: %+v", h.configs.kept)
+	if len(h.configs.Others) != 0 || !noderig.Must[*configs](t)(openConfigs(h.configs.dir)).same(h.configs.configIndex) {
+		t.Errorf("kept: %+v", h.configs.configIndex)
 	}
 }
 

@@ -39,7 +39,7 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	if err != nil {
 		return Preview{}, err
 	}
-	var b built
+	var b builtFiles
 	u.adopted, b, err = u.read(stored.Overlay, configuration{}, v)
 	if _, unread := errors.AsType[*unreadError](err); unread {
 		return Preview{}, ErrNoPreview
@@ -72,5 +72,5 @@ func (u *Updater) previewVersion() (v version, err error) {
 
 // CheckFinalizerKeys rejects a BLS key that another member has. others maps public keys to member ids.
 func (p Preview) CheckFinalizerKeys(others map[string]string) error {
-	return kept{Others: others}.checkKeys(p.BLSKeys)
+	return configIndex{Others: others}.checkKeys(p.BLSKeys)
 }

@@ -59,9 +59,9 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	return "", nil
 }
 
-// programVerdict caches the result of CheckNextProgram for one operation only, since the files may be fixed before the
-// next.
-type programVerdict struct {
+// programCheckResult caches the result of CheckNextProgram for one operation only, since the files may be fixed before
+// the next.
+type programCheckResult struct {
 	operation uint64
 	files     program
 	warning   string
@@ -86,7 +86,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 		return "", nil
 	}
 	if warning, err = u.checkStart(ctx, next, v, conf); ctx.Err() == nil {
-		u.lastProgramCheck.Store(&programVerdict{operation, files, warning, err})
+		u.lastProgramCheck.Store(&programCheckResult{operation, files, warning, err})
 	}
 	return warning, err
 }

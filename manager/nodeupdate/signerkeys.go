@@ -77,8 +77,8 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// awaitKeys determines the signing keys for the next start, and records them in u.Node. The caller holds u.mu.
-func (u *Updater) awaitKeys() error {
+// publishKeys determines the signing keys for the next start, and records them in u.Node. The caller holds u.mu.
+func (u *Updater) publishKeys() error {
 	if err := u.adoptFirstKeys(); err != nil {
 		return err
 	}

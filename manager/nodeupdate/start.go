@@ -78,7 +78,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.applyFirstOverlay(); err != nil {
 		return err
 	}
-	if err := u.awaitKeys(); err != nil {
+	if err := u.publishKeys(); err != nil {
 		return err
 	}
 	b, err := u.permittedConfig().build(settings, u.starting)
@@ -106,7 +106,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := errors.Join(
 		durable.Write(ini, b.Text),
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
-		u.configs.update(func(k *kept) { k.Started = u.starting.Tag }),
+		u.configs.update(func(k *configIndex) { k.Started = u.starting.Tag }),
 	); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 }
 
 // publishSetup records what other components need to know about the node's configuration. The caller holds u.mu.
-func (u *Updater) publishSetup(b built) {
+func (u *Updater) publishSetup(b builtFiles) {
 	u.finalizers.Store(&b.BLSKeys)
 	u.peers.Store(new(u.adopted.Peers))
 	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})

@@ -28,8 +28,8 @@ const (
 	compatibilityUnknown stateCompatibility = "unknown whether the new version can read the state"
 )
 
-// formatTrial is the result of a state compatibility test between two versions.
-type formatTrial struct {
+// formatTestResult is the result of a state compatibility test between two versions.
+type formatTestResult struct {
 	from, to string
 	result   stateCompatibility
 }
@@ -48,7 +48,7 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	u.lastFormatTest.Store(&formatTrial{from, tag, result})
+	u.lastFormatTest.Store(&formatTestResult{from, tag, result})
 	return result
 }
 

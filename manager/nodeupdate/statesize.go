@@ -11,7 +11,7 @@ import (
 )
 
 // checkStateSize rejects a new state size that cannot fit in memory. The node's current setting is never rejected.
-func (u *Updater) checkStateSize(next built, previous configuration, v version) error {
+func (u *Updater) checkStateSize(next builtFiles, previous configuration, v version) error {
 	if current, err := previous.build(u.Settings, v); err == nil && current.state == next.state {
 		return nil
 	}

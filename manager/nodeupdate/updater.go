@@ -31,14 +31,14 @@ import (
 // controllers' request. The supervisor calls it before each start (Program, Prepare), even after a crash, so the node
 // always runs the `current` version with the last adopted configuration, whatever an operation's outcome.
 type Updater struct {
-	conf     atomic.Pointer[config.Config] // read through Config
-	wake     chan struct{}                 // wakes Run
-	clashed  chan struct{}                 // makes Run stop a node that must not vote with its key
-	versions *versions.Home
-	opened   time.Time
+	conf        atomic.Pointer[config.Config] // read through Config
+	wake        chan struct{}                 // wakes Run
+	keyConflict chan struct{}                 // makes Run stop a node that must not vote with its key
+	versions    *versions.Home
+	opened      time.Time
 
-	votes      *votes
-	unrecorded chan struct{} // tells Run that nodeos found no record of its votes
+	votes        *votes
+	noVoteRecord chan struct{} // tells Run that nodeos found no record of its votes
 	Options
 	step func(op string) // called after each disk change; tests kill the process there
 
@@ -49,8 +49,8 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // nil until the cluster's state is current
 
-	lastFormatTest   atomic.Pointer[formatTrial]    // latest state compatibility test, or nil
-	lastProgramCheck atomic.Pointer[programVerdict] // latest check of a new binary, or nil
+	lastFormatTest   atomic.Pointer[formatTestResult]   // latest state compatibility test, or nil
+	lastProgramCheck atomic.Pointer[programCheckResult] // latest check of a new binary, or nil
 	finalityTimeout  time.Duration
 
 	invalid    atomic.Bool // whether u.problem is set
@@ -62,28 +62,28 @@ type Updater struct {
 
 	needsCleanup atomic.Bool // there may be unused versions and configurations
 
-	mu             sync.Mutex
-	configs        *configs
-	adopted        configuration
-	onDisk         string   // hash of the configuration on disk; "" if it is invalid
-	pending        string   // hash of the configuration written while the node could not start
-	outdated       bool     // the node, inherited from an earlier manager, runs with outdated settings
-	keyTaken       bool     // the last start was refused because of another member's key
-	starting       version  // chosen by Program for Prepare
-	overlaid       uint64   // kept.Overlaid at the last check
-	lastSignerKeys []string // result of signerKeys at the last check
-	problem        string   // the last problem reported
+	mu               sync.Mutex
+	configs          *configs
+	adopted          configuration
+	onDisk           string   // hash of the configuration on disk; "" if it is invalid
+	writtenWhileDown string   // hash of the configuration written while the node could not start
+	outdated         bool     // the node, inherited from an earlier manager, runs with outdated settings
+	keyTaken         bool     // the last start was refused because of another member's key
+	starting         version  // chosen by Program for Prepare
+	overlaid         uint64   // kept.Overlaid at the last check
+	lastSignerKeys   []string // result of signerKeys at the last check
+	problem          string   // the last problem reported
 
 	votesLost string // the reason given in the last lost-votes alarm
 
 	supplied suppliedKeys
 	removed  removedKeys
 
-	pod              kube.Pod // connects to the API server
-	configMapState   configMapState
-	configMapChanged chan struct{} // makes Run check the ConfigMap's text
-	templateMoved    chan struct{} // makes FollowMap recheck config.toml
-	answered         chan struct{} // closed at the API server's first response or failure
+	pod               kube.Pod // connects to the API server
+	configMapState    configMapState
+	configMapChanged  chan struct{} // makes Run check the ConfigMap's text
+	templateMoved     chan struct{} // makes FollowMap recheck config.toml
+	configMapAnswered chan struct{} // closed at the API server's first response or failure
 }
 
 // version is the part of a nodeos version that is needed to start it.
@@ -117,11 +117,11 @@ type Options struct {
 // member's finalizer key, Open uses the last adopted one, or returns an error if there is none. With Options.Successor
 // set, it always keeps the adopted configuration.
 func Open(c *config.Config, o Options) (*Updater, error) {
-	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
+	u := &Updater{wake: make(chan struct{}, 1), keyConflict: make(chan struct{}, 1), noVoteRecord: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
 	u.finalityTimeout, u.opened = finalityTimeout, time.Now()
 	u.configMapChanged, u.templateMoved = make(chan struct{}, 1), make(chan struct{}, 1)
-	u.answered = make(chan struct{})
+	u.configMapAnswered = make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
 	u.peers.Store(&[]string{})
@@ -382,7 +382,7 @@ func (u *Updater) switchTo(v version, conf configuration) error {
 	}
 	u.step("keep the configuration")
 	if now, err := u.versions.Current(); err != nil || now.Tag != v.Tag {
-		if err := u.configs.update(func(k *kept) { k.Version = cmp.Or(now.Tag, k.Version) }); err != nil {
+		if err := u.configs.update(func(k *configIndex) { k.Version = cmp.Or(now.Tag, k.Version) }); err != nil {
 			return err
 		}
 		u.step("note the version before")

@@ -174,7 +174,7 @@ func TestLayersOfConfigINI(t *testing.T) {
 		Peers:    []string{"c:1"},
 	}
 	s := node.Settings{HTTP: "127.0.0.1:8888", AgentName: "m1"}
-	b := noderig.Must[built](t)(c.build(s, version{Tag: "v2", Overlay: "chain-threads = 3\np2p-peer-address = d:1"}))
+	b := noderig.Must[builtFiles](t)(c.build(s, version{Tag: "v2", Overlay: "chain-threads = 3\np2p-peer-address = d:1"}))
 	all := noderig.Must[[]node.Setting](t)(node.ParseINI(string(b.Text)))
 	for key, want := range map[string]string{
 		"max-clients": "2", "chain-threads": "3", "read-mode": "head", "agent-name": "m1", "http-server-address": "127.0.0.1:8888",
@@ -246,7 +246,7 @@ func TestBecome(t *testing.T) {
 	is("v1.9.0")
 	ini := string(noderig.Must[[]byte](t)(os.ReadFile(filepath.Join(r.Cfg.Node.ConfigDir, "config.ini"))))
 	if says() != "v1.9.0" || !strings.Contains(ini, "http-max-response-time-ms = 77") || h.configs.Version != "genesis" || len(told) != 3 {
-		t.Errorf("after the upgrade: %s, config.ini:\n%s, %+v, told %q", says(), ini, h.configs.kept, told)
+		t.Errorf("after the upgrade: %s, config.ini:\n%s, %+v, told %q", says(), ini, h.configs.configIndex, told)
 	}
 	poll.Equal(t, 10*time.Second, "the sidecar's output", func() string { // it starts once the node is up
 		text, _ := os.ReadFile(beside)

@@ -258,7 +258,7 @@ func (u *Updater) saveVotes(step chain.Slot) {
 // Unrecorded is called when nodeos reports having no vote record, which is expected once per key. It never blocks.
 func (u *Updater) Unrecorded() {
 	select {
-	case u.unrecorded <- struct{}{}:
+	case u.noVoteRecord <- struct{}{}:
 	default:
 	}
 }

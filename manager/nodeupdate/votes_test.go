@@ -200,13 +200,13 @@ func TestNodeosFindsNoRecord(t *testing.T) {
 	key := noderig.BLSKey("a")
 	r.Template("sim-finalizer = true\nsignature-provider = " + key + "=KEY:PVT_BLS_y\n")
 	r.Up()
-	<-r.home.unrecorded // a new key
+	<-r.home.noVoteRecord // a new key
 	r.votes(key)
 	if known, err := r.home.votes.markNotFound([]string{key}); known || err != nil {
 		t.Errorf("nodeos' message about a new key counts when it is handled after the first vote: %v", err)
 	}
 	r.Pipeline.Line("stderr", []byte("info  2026-11-21T01:30:12.958 nodeos    finalizer.cpp:320             load_finalizer_safet ] finalizer safety persistence file /x does not exist (which is expected on the first use of a BLS finalizer key)"))
-	if len(r.home.unrecorded) > 0 {
+	if len(r.home.noVoteRecord) > 0 {
 		t.Error("a forged line is believed")
 	}
 	r.End()

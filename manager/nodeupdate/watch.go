@@ -87,9 +87,9 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			}
 		case <-u.configMapChanged:
 			u.checkDiskAndChain(ctx)
-		case <-u.clashed:
+		case <-u.keyConflict:
 			u.stopForKey(ctx)
-		case <-u.unrecorded:
+		case <-u.noVoteRecord:
 			u.stopUnrecorded(ctx)
 		}
 	}
@@ -137,15 +137,15 @@ func (u *Updater) refresh() {
 func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	before, me := u.configs.kept, u.Config().Manager.ID
-	err := u.configs.update(func(k *kept) {
+	before, me := u.configs.configIndex, u.Config().Manager.ID
+	err := u.configs.update(func(k *configIndex) {
 		k.Overlay, k.Overlaid, k.Unproven, k.Refused, k.Others = s.Cluster.Overlay, s.Cluster.Overlaid, s.Cluster.Proven != nil, s.Homes[me].Refused, othersKeys(s, me)
 	})
 	if err != nil {
 		u.Log.Warn("cannot save the cluster's record of this node's configuration", logkey.Err, err)
 		return false
 	}
-	if !before.same(u.configs.kept) {
+	if !before.same(u.configs.configIndex) {
 		u.publishView(func(*operations.UpdaterView) {})
 	}
 	return before.Overlaid != u.configs.Overlaid || before.Overlay != u.configs.Overlay || !maps.Equal(before.Others, u.configs.Others)
@@ -198,7 +198,7 @@ func (u *Updater) checkDisk() {
 	default:
 		u.needsCleanup.Store(true)
 		if u.Node.Supervisor != nil && failsToStart(u.Node.Supervisor.Status()) {
-			u.pending = u.onDisk
+			u.writtenWhileDown = u.onDisk
 		}
 		u.Log.Info("new configuration found", "config", u.onDisk, "runs", u.configs.Adopted)
 	}

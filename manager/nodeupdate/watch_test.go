@@ -52,7 +52,7 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 	r := newRig(t)
 	r.File("nodeos.ini", "max-clients = 3\n")
 	h := noderig.Must[*Updater](t)(r.openHome())
-	if err := h.configs.update(func(k *kept) { k.Overlay = "max-clients = 4\n" }); err != nil {
+	if err := h.configs.update(func(k *configIndex) { k.Overlay = "max-clients = 4\n" }); err != nil {
 		t.Fatal(err)
 	}
 	h = noderig.Must[*Updater](t)(r.openHome()) // with the last known overlay
