@@ -33,7 +33,7 @@ func hasUnindexedBlocks(path string) bool {
 		return true
 	}
 	end := info.Size() - head.countSize()
-	last, err := position(log, end)
+	last, err := readPosition(log, end)
 	if err != nil {
 		return true
 	}
@@ -49,7 +49,7 @@ func hasUnindexedBlocks(path string) bool {
 	if err != nil {
 		return true
 	}
-	indexed, err := position(index, size.Size())
+	indexed, err := readPosition(index, size.Size())
 	return err != nil || indexed != last || last <= 0 || end-last > maxBlockSize
 }
 
@@ -111,14 +111,14 @@ func readBlock(path string, num uint32) []byte {
 	}
 	defer func() { _ = index.Close() }()
 	entry := 8 * int64(num-head.headerFirst+1)
-	begin, err := position(index, entry)
+	begin, err := readPosition(index, entry)
 	info, serr := log.Stat()
 	if err != nil || serr != nil {
 		return nil
 	}
 	end := info.Size() - head.countSize()
 	if num < head.last {
-		if end, err = position(index, entry+8); err != nil {
+		if end, err = readPosition(index, entry+8); err != nil {
 			return nil
 		}
 	}

@@ -85,7 +85,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 	}
 	lost := entries - (indexData+7)/8 // trailing zeroed entries; no real block is at position 0
 	entries -= lost
-	last, err := position(index, 8*entries)
+	last, err := readPosition(index, 8*entries)
 	if err != nil {
 		return "", err
 	}
@@ -118,18 +118,18 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 
 	// The last block is incomplete: truncate the log to the end of the block before it.
 	for n := entries - 1; n >= max(1, entries-maxLookback); n-- {
-		begin, err := position(index, 8*(n+1))
+		begin, err := readPosition(index, 8*(n+1))
 		if err != nil {
 			return "", err
 		}
-		before, err := position(index, 8*n)
+		before, err := readPosition(index, 8*n)
 		if err != nil {
 			return "", err
 		}
 		if logData < begin && begin < size { // truncating a zeroed block loses nothing
 			maxLookback++
 		}
-		if at, err := position(log, begin); begin > size || err != nil || at != before {
+		if at, err := readPosition(log, begin); begin > size || err != nil || at != before {
 			continue
 		}
 		if logData-begin > maxBlockSize {
@@ -147,7 +147,7 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 // the blocks after last, and whether it reached last.
 func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found bool) {
 	for range limit {
-		at, err := position(log, end)
+		at, err := readPosition(log, end)
 		if err != nil || at >= end-8 || at < last {
 			break // not the end of a block
 		}
@@ -178,9 +178,9 @@ func truncateLog(log, index *os.File, head logHead, entries, end int64) error {
 // predecessor's trailing position is still there.
 func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
 	for n := entries; n > 1; n-- {
-		begin, err1 := position(index, 8*n)
-		want, err2 := position(index, 8*(n-1))
-		got, err3 := position(log, begin)
+		begin, err1 := readPosition(index, 8*n)
+		want, err2 := readPosition(index, 8*(n-1))
+		got, err3 := readPosition(log, begin)
 		if err := errors.Join(err1, err2, err3); err != nil || got != want {
 			return uint32(max(entries-n, 1)), err
 		}
@@ -204,8 +204,8 @@ func dataEnd(f *os.File, end int64) (int64, error) {
 	return 0, nil
 }
 
-// position reads the file offset stored in the eight bytes before end.
-func position(f *os.File, end int64) (int64, error) {
+// readPosition reads the file offset stored in the eight bytes before end.
+func readPosition(f *os.File, end int64) (int64, error) {
 	var b [8]byte
 	if _, err := f.ReadAt(b[:], end-8); err != nil {
 		return 0, err

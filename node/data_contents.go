@@ -68,9 +68,9 @@ func (l Layout) Holds() (Contents, error) {
 		}
 		return err == nil && info.Mode().IsRegular()
 	}
-	c.Log, c.Index, c.Memory = isFile(l.log()), isFile(l.index()), isFile(l.memory())
+	c.Log, c.Index, c.Memory = isFile(l.log()), isFile(l.index()), isFile(l.stateFile())
 	c.ChainHead, c.ForkDB = isFile(l.chainHead()), isFile(l.forkDB())
-	c.Unindexed, c.closedByLeap = c.Log && hasUnindexedBlocks(l.log()), c.Memory && closedByLeap(l.memory())
+	c.Unindexed, c.closedByLeap = c.Log && hasUnindexedBlocks(l.log()), c.Memory && closedByLeap(l.stateFile())
 
 	strides, err := l.strides()
 	errs = append(errs, err)

@@ -151,7 +151,7 @@ const holdPollInterval = 2 * time.Second
 // holdCondition describes a condition that delays a node's automatic start.
 type holdCondition struct {
 	cause      Cause // selects Status.Hint
-	log        string
+	logMessage string
 	suffix     string        // appended to Status.Reason
 	why        func() string // the current reason; "" if the node may start
 	awaitClear func(context.Context)
@@ -171,7 +171,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	lastReason := ""
 	for text := w.why(); text != "" && ctx.Err() == nil && s.currentOrder().seq == seq; text = w.why() {
 		if lastReason == "" {
-			s.log.Error(w.log, "reason", text, "last", exit.String())
+			s.log.Error(w.logMessage, "reason", text, "last", exit.String())
 		}
 		if text != lastReason {
 			lastReason = text

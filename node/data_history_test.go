@@ -52,7 +52,7 @@ func TestATornHistoryRightAfterARebuildWaitsItsTurn(t *testing.T) {
 	if !s.waitOrRescue(t.Context(), exit) {
 		t.Error("got no rescue of a torn history, want one")
 	}
-	exit.rebuilt = time.Minute
+	exit.rebuildTime = time.Minute
 	if next, _ := s.planRecovery(plan{}, exit); s.waitOrRescue(t.Context(), exit) || next.replay {
 		t.Error("got another rebuild at once, want a pause first")
 	}

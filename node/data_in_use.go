@@ -18,7 +18,7 @@ func (l Layout) usingProcess() (pid int, used bool) {
 	if pid := writerPID(l.Blocks, l.State); pid != 0 {
 		return pid, true
 	}
-	return lockHolderPID(l.memory())
+	return lockHolderPID(l.stateFile())
 }
 
 // ReservationName is a file in the data directory. While a process holds a POSIX lock on it, a supervisor does not
@@ -55,7 +55,7 @@ func (l Layout) inUseError() *HeldError {
 		return inUseReason(pid)
 	}, Gone: func(ctx context.Context) {
 		if pid <= 0 || awaitExit(ctx, pid) != nil {
-			awaitUnlocked(ctx, l.memory())
+			awaitUnlocked(ctx, l.stateFile())
 		}
 		ended.Store(ctx.Err() == nil)
 	}}

@@ -80,9 +80,9 @@ func TestSupervisorNeverReplaysBesideAnother(t *testing.T) {
 // TestAwaitFreeByTheLock covers a process that cannot be seen: only its lock shows when it ends.
 func TestAwaitFreeByTheLock(t *testing.T) {
 	l := DefaultLayout(t.TempDir())
-	_, end := occupy(t, "locker", l.memory(), nil)
+	_, end := occupy(t, "locker", l.stateFile(), nil)
 	free := make(chan struct{})
-	go func() { defer close(free); awaitUnlocked(t.Context(), l.memory()) }()
+	go func() { defer close(free); awaitUnlocked(t.Context(), l.stateFile()) }()
 	select {
 	case <-free:
 		t.Fatal("the lock is held")
@@ -104,7 +104,7 @@ func TestInUseFromAContainer(t *testing.T) {
 		t.Skip("this user may not make a pid namespace")
 	}
 	l := DefaultLayout(t.TempDir())
-	_, end := occupy(t, "locker", l.memory(), nil)
+	_, end := occupy(t, "locker", l.stateFile(), nil)
 	inside := exec.Command("unshare", "--pid", "--fork", "--mount-proc", os.Args[0])
 	inside.Env = append(os.Environ(), "NODE_TEST_ROLE=waiter", "NODE_TEST_FILE="+l.Data)
 	out := bufio.NewReader(must[io.ReadCloser](t)(inside.StdoutPipe()))

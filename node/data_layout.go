@@ -41,7 +41,7 @@ func layoutOf(d nodedirs.Dirs) Layout {
 func (l Layout) log() string       { return filepath.Join(l.Blocks, "blocks.log") }
 func (l Layout) index() string     { return filepath.Join(l.Blocks, "blocks.index") }
 func (l Layout) forkDB() string    { return filepath.Join(l.Blocks, "reversible", "fork_db.dat") }
-func (l Layout) memory() string    { return filepath.Join(l.State, "shared_memory.bin") }
+func (l Layout) stateFile() string { return filepath.Join(l.State, "shared_memory.bin") }
 func (l Layout) chainHead() string { return filepath.Join(l.State, "chain_head.dat") }
 
 // Place returns the local path for a file in a backup. name is a DataFile.Name or "snapshots/snapshot-<id>.bin". It

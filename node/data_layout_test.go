@@ -202,7 +202,7 @@ func TestOccupied(t *testing.T) {
 	l := DefaultLayout(t.TempDir())
 	put(t, l, "state/shared_memory.bin", nil)
 	put(t, l, "blocks/blocks.log", nil)
-	for role, file := range map[string]string{"": "", "reader": l.log(), "holder": l.log(), "locker": l.memory()} {
+	for role, file := range map[string]string{"": "", "reader": l.log(), "holder": l.log(), "locker": l.stateFile()} {
 		t.Run(role, func(t *testing.T) {
 			if role == "" {
 				if err := l.checkUnused(); err != nil {
@@ -211,7 +211,7 @@ func TestOccupied(t *testing.T) {
 				return
 			}
 			other, end := occupy(t, role, file, nil)
-			pid, held := lockHolderPID(l.memory())
+			pid, held := lockHolderPID(l.stateFile())
 			if held != (role == "locker") || held && pid != other {
 				t.Error(pid, held)
 			}
@@ -219,7 +219,7 @@ func TestOccupied(t *testing.T) {
 				t.Error(err)
 			}
 			end()
-			if _, held := lockHolderPID(l.memory()); held {
+			if _, held := lockHolderPID(l.stateFile()); held {
 				t.Error("the lock goes with its process")
 			}
 		})

@@ -16,15 +16,15 @@ func (l Layout) dropUnwrittenState() (dropped bool, err error) {
 	if !l.stateIsUnwritten() {
 		return false, nil
 	}
-	return true, os.Remove(l.memory())
+	return true, os.Remove(l.stateFile())
 }
 
 func (l Layout) stateIsUnwritten() bool {
 	var st unix.Stat_t
-	if unix.Lstat(l.memory(), &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Blocks*512 > unwrittenStateSize {
+	if unix.Lstat(l.stateFile(), &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Blocks*512 > unwrittenStateSize {
 		return false
 	}
-	f, err := os.Open(l.memory())
+	f, err := os.Open(l.stateFile())
 	if err != nil {
 		return false // nodeos will report the problem
 	}

@@ -17,7 +17,7 @@ func TestOnlyAnUnwrittenStateIsDeleted(t *testing.T) {
 		"data behind a header that is lost": {append(make([]byte, 8), bytes.Repeat([]byte("data"), 1<<18)...), false},
 	} {
 		l := DefaultLayout(t.TempDir())
-		err := errors.Join(os.Mkdir(l.State, 0o700), os.WriteFile(l.memory(), c.content, 0o600), os.Truncate(l.memory(), 1<<24))
+		err := errors.Join(os.Mkdir(l.State, 0o700), os.WriteFile(l.stateFile(), c.content, 0o600), os.Truncate(l.stateFile(), 1<<24))
 		if err != nil {
 			t.Fatal(err)
 		}

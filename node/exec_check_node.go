@@ -49,7 +49,7 @@ type checkNode struct {
 	trialDir  string // holds the data
 	gate      *gate.Gate
 	child     *child.Process
-	process   *unwrapped
+	process   *wrapperBypass
 	closeGate func()
 
 	mu     sync.Mutex
@@ -171,7 +171,7 @@ func (n *checkNode) spawn(c checkChain) error {
 	if n.child, err = startChild(cmd); err != nil {
 		return fmt.Errorf("%w; check the path and that this user may run it", err)
 	}
-	n.process = &unwrapped{nodeProcess: n.child}
+	n.process = &wrapperBypass{nodeProcess: n.child}
 	_ = unix.Setpriority(unix.PRIO_PGRP, n.child.PID(), checkNiceness) // fails only if our priority is even lower
 	return nil
 }

@@ -21,7 +21,7 @@ func TestVolumeCopies(t *testing.T) {
 	put(t, l, "blocks/reversible/fork_db.dat", []byte("forks"))
 	put(t, l, "finalizers/safety.dat", []byte("never"))
 	put(t, l, "state/shared_memory.bin", []byte("state"))
-	if err := os.Truncate(l.memory(), 64<<20); err != nil {
+	if err := os.Truncate(l.stateFile(), 64<<20); err != nil {
 		t.Fatal(err)
 	}
 	// Leftovers of a killed call.
@@ -40,7 +40,7 @@ func TestVolumeCopies(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	var st syscall.Stat_t
-	if err := syscall.Stat(image.memory(), &st); err != nil || st.Size != 64<<20 || st.Blocks > 1024 {
+	if err := syscall.Stat(image.stateFile(), &st); err != nil || st.Size != 64<<20 || st.Blocks > 1024 {
 		t.Error("it is not sparse any more", st.Blocks, err)
 	}
 	put(t, l, "blocks/blocks.log", []byte("more blocks")) // the node runs again

@@ -67,21 +67,21 @@ func ParseEvent(line string) (Event, bool) {
 			l.Message = message
 		}
 	}
-	return new(timeParser).event(&l)
+	return new(timeParser).parseEvent(&l)
 }
 
-// event returns the event in a parsed line, if any. Most lines contain no event or report a block, so it tries prefixes
-// first and searches the whole message only where necessary.
-func (t *timeParser) event(l *LogLine) (Event, bool) {
+// parseEvent returns the event in a parsed line, if any. Most lines contain no event or report a block, so it tries
+// prefixes first and searches the whole message only where necessary.
+func (t *timeParser) parseEvent(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
 	m := l.Message
 	switch {
 	case strings.HasPrefix(m, logline.Produced):
 		e.Kind = EventProduced
-		return e, t.block(m[len(logline.Produced):], &e)
+		return e, t.parseBlock(m[len(logline.Produced):], &e)
 	case strings.HasPrefix(m, logline.Received):
 		e.Kind = EventReceived
-		return e, t.block(m[len(logline.Received):], &e)
+		return e, t.parseBlock(m[len(logline.Received):], &e)
 	case strings.HasPrefix(m, logline.NotProducing):
 		e.Kind = EventNotProducing
 		e.Reason, e.Block.Slot = t.parseNotProducing(m[len(logline.NotProducing):])
@@ -185,8 +185,8 @@ func (t *timeParser) parseNotProducing(m string) (reason string, slot chain.Slot
 	}
 }
 
-// block parses `<16 hex>... #<num> @ <time> signed by <producer> [trxs: n, lib: n, ... latency: n ms]`.
-func (t *timeParser) block(m string, e *Event) bool {
+// parseBlock parses `<16 hex>... #<num> @ <time> signed by <producer> [trxs: n, lib: n, ... latency: n ms]`.
+func (t *timeParser) parseBlock(m string, e *Event) bool {
 	const id, stamp, signed = 16, len(timeLayout), " signed by "
 	if len(m) < id+len("... #") || m[id:id+len("... #")] != "... #" {
 		return false

@@ -20,9 +20,9 @@ var messageStartPrefixes = []string{
 	"Dynamic exception type:", "std::exception::what:", "Invalid ", "DMLOG ",
 }
 
-// unformatted starts a message from a line that is not in nodeos' log format; known reports whether the line was
+// unformattedMessage starts a message from a line that is not in nodeos' log format; known reports whether the line was
 // recognized.
-func unformatted(text string) (m message, known bool) {
+func unformattedMessage(text string) (m message, known bool) {
 	m = message{begun: true, level: slog.LevelInfo}
 	if strings.HasPrefix(text, "DMLOG ") {
 		m.level = slog.LevelDebug

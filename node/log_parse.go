@@ -29,14 +29,14 @@ const (
 // with or without the `<6>` prefix that nodeos writes under systemd (fact 4). It returns false for anything else.
 func ParseLogLine(s string) (LogLine, bool) {
 	var l LogLine
-	if ok := new(timeParser).line(s, &l); !ok {
+	if ok := new(timeParser).parseLine(s, &l); !ok {
 		return LogLine{}, false
 	}
 	return l, true
 }
 
-// line is ParseLogLine with timestamp caching. If it returns false, l must not be used.
-func (t *timeParser) line(s string, l *LogLine) bool {
+// parseLine is ParseLogLine with timestamp caching. If it returns false, l must not be used.
+func (t *timeParser) parseLine(s string, l *LogLine) bool {
 	if len(s) > 3 && s[0] == '<' && s[1] >= '0' && s[1] <= '9' && s[2] == '>' {
 		s = s[3:]
 	}

@@ -17,7 +17,7 @@ func slotOf(t testing.TB, s string) chain.Slot {
 	return chain.SlotAt(must[time.Time](t)(time.Parse(timeLayout, s)).UnixMilli())
 }
 
-func eventOf(l LogLine) (Event, bool) { return new(timeParser).event(&l) }
+func eventOf(l LogLine) (Event, bool) { return new(timeParser).parseEvent(&l) }
 
 func TestParseLogLine(t *testing.T) {
 	for _, c := range []struct {
@@ -122,14 +122,14 @@ func FuzzParseLogLine(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		s = Mask(s)
 		var l LogLine
-		ok := shared.line(s, &l)
+		ok := shared.parseLine(s, &l)
 		if want, is := plainLine(s); is != ok || l != want && ok {
 			t.Fatalf("%q:\n%v %+v, want\n%v %+v", s, ok, l, is, want)
 		}
 		if !ok {
 			return
 		}
-		e, found := shared.event(&l)
+		e, found := shared.parseEvent(&l)
 		m := blockMessage.FindStringSubmatch(l.Message)
 		if m == nil {
 			return

@@ -160,7 +160,7 @@ func (p *Pipeline) keep(text string, lines int) {
 
 // Lines returns the last n lines, oldest first, masked and truncated to 2 KiB each; n <= 0 returns all that are kept.
 func (p *Pipeline) Lines(n int) []string {
-	lines := p.since(0)
+	lines := p.linesSince(0)
 	if n > 0 && len(lines) > n {
 		lines = lines[len(lines)-n:]
 	}
@@ -174,7 +174,7 @@ func (p *Pipeline) mark() uint64 {
 	return p.next
 }
 
-func (p *Pipeline) since(mark uint64) []string {
+func (p *Pipeline) linesSince(mark uint64) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := int(min(p.next-mark, uint64(min(p.recentLines, p.cfg.Lines))))

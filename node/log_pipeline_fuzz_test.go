@@ -42,7 +42,7 @@ func plainly(text string) (events []Event, last, logged []string, stats LogStats
 		if parsed || !m.continuedBy(line) {
 			known := true
 			if m = (message{begun: true, level: levelOf(&l), allowsUnformatted: l.Level >= slog.LevelWarn}); !parsed {
-				m, known = unformatted(line)
+				m, known = unformattedMessage(line)
 			}
 			if !known {
 				stats.Unknown++

@@ -93,7 +93,7 @@ func TestPipelineCountsUnknownLinesAndKeepsTheLast(t *testing.T) {
 	}
 	mark := p.mark()
 	p.Line("stdout", []byte("after"))
-	if got := strings.Join(p.since(mark), ","); got != "after" {
+	if got := strings.Join(p.linesSince(mark), ","); got != "after" {
 		t.Error(got)
 	}
 	p.Close()

@@ -174,7 +174,7 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 	if suspect {
 		text = Mask(text)
 	}
-	parsed := s.times.line(text, &s.parsed)
+	parsed := s.times.parseLine(text, &s.parsed)
 	if parsed {
 		s.counts.lines[levelIndex(s.parsed.Level)]++
 	} else {
@@ -206,7 +206,7 @@ func (s *stream) keepEvent(e *Event) {
 		return
 	}
 	s.parsed.Message = s.copyString(s.parsed.Message)
-	*e, _ = s.times.event(&s.parsed)
+	*e, _ = s.times.parseEvent(&s.parsed)
 }
 
 // emitEvent counts and passes on the line's event, if it has one.
@@ -214,7 +214,7 @@ func (s *stream) emitEvent(parsed bool, text string) {
 	var e Event
 	var ok bool
 	if parsed {
-		if e, ok = s.times.event(&s.parsed); ok && s.pipeline.cfg.OnEvent != nil {
+		if e, ok = s.times.parseEvent(&s.parsed); ok && s.pipeline.cfg.OnEvent != nil {
 			s.keepEvent(&e)
 		}
 	} else if text == "Database dirty flag set" {
@@ -242,7 +242,7 @@ func (s *stream) log(parsed bool, text string) {
 			s.message = message{begun: true, level: levelOf(&s.parsed),
 				allowsUnformatted: s.parsed.Level >= slog.LevelWarn}
 		} else {
-			s.message, known = unformatted(text)
+			s.message, known = unformattedMessage(text)
 		}
 		if !known {
 			s.counts.unknown++
@@ -256,7 +256,7 @@ func (s *stream) log(parsed bool, text string) {
 	if !m.dropped {
 		r := record{at: s.at, stream: s.name, text: strings.Clone(text), level: m.level, more: more}
 		if parsed {
-			s.times.line(r.text, &r.line)
+			s.times.parseLine(r.text, &r.line)
 			r.text = r.line.Message
 		}
 		m.dropped = !s.pipeline.send(r)

@@ -201,7 +201,7 @@ func (m *Monitor) runFast(ctx context.Context) {
 	timer := time.NewTimer(m.cfg.Poll)
 	defer timer.Stop()
 	for wokenByLog := false; ; {
-		up, changed := m.watch()
+		up, changed := m.checkProcess()
 		before, _ := m.View()
 		if up {
 			m.pollHead(ctx, f)
@@ -229,9 +229,9 @@ func (m *Monitor) runFast(ctx context.Context) {
 	}
 }
 
-// watch checks the supervised process. If it is not up, the node is marked down, even if another process answers on its
-// port.
-func (m *Monitor) watch() (up bool, changed <-chan struct{}) {
+// checkProcess checks the supervised process. If it is not up, the node is marked down, even if another process answers
+// on its port.
+func (m *Monitor) checkProcess() (up bool, changed <-chan struct{}) {
 	if m.cfg.Watch == nil {
 		return true, nil
 	}

@@ -369,7 +369,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			continue
 		}
 		if exit.held != nil { // retry with the same plan
-			s.hold(ctx, exit, holdCondition{cause: exit.Cause, log: "node is held back", why: exit.held.Why,
+			s.hold(ctx, exit, holdCondition{cause: exit.Cause, logMessage: "node is held back", why: exit.held.Why,
 				awaitClear: exit.held.Gone})
 			continue
 		}

@@ -68,10 +68,10 @@ type Exit struct {
 	Suspect bool           `json:"suspect"` // the state on disk is or may be dirty
 	Asked   bool           `json:"asked"`   // requested by Stop, Restart or shutdown
 
-	up      bool          // the node had come up
-	upFor   time.Duration // uptime
-	rebuilt time.Duration // time spent loading a snapshot or replaying; 0 after a normal start
-	held    *HeldError    // why no process was created
+	up          bool          // the node had come up
+	upFor       time.Duration // uptime
+	rebuildTime time.Duration // time spent loading a snapshot or replaying; 0 after a normal start
+	held        *HeldError    // why no process was created
 }
 
 // HeldError is returned by Config.Prepare for a node that must not start yet. The supervisor keeps the node down,
@@ -125,7 +125,9 @@ func (e Exit) Damaged() bool {
 
 // damagedAfterRebuild reports damage that appeared after a rebuild had brought the node up. The next rebuild is subject
 // to the crash budget, since it may not help either.
-func (e Exit) damagedAfterRebuild() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
+func (e Exit) damagedAfterRebuild() bool {
+	return e.Cause == CauseTornHistory && e.up && e.rebuildTime > 0
+}
 
 // StateMayBeSound reports whether the state may be intact because the fault lies with the program, the host or the
 // block log. A replay would delete the state, whereas the other repairs only set it aside.

@@ -50,7 +50,7 @@ const proofStuckAfter = 20 * time.Second
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
 	want := cmp.Or(p.Blocks, proofBlocks)
 	if !v.Running {
-		p.start(chain.Block{}, now, "")
+		p.resetCount(chain.Block{}, now, "")
 		return false, v.Reason
 	}
 	near := v.Head.Slot+proofMaxSlotsBehind >= best.Slot
@@ -90,22 +90,22 @@ func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 	drift := at.Sub(p.since) - time.Duration(b.Slot-p.base.Slot)*chain.SlotMillis*time.Millisecond
 	switch {
 	case last.Slot == 0: // the initial head is not a newly received block
-		p.start(b, at, "")
+		p.resetCount(b, at, "")
 	case !near:
-		p.start(b, at, "it is catching up")
+		p.resetCount(b, at, "it is catching up")
 	case b.Num <= last.Num || b.Slot <= last.Slot:
-		p.start(b, at, "a fork switch")
+		p.resetCount(b, at, "a fork switch")
 	case b.Num > last.Num+proofMaxHeightJump, late > proofArrivalTolerance && drift < -proofArrivalTolerance:
-		p.start(b, at, "blocks are arriving in a burst, so it is catching up")
+		p.resetCount(b, at, "blocks are arriving in a burst, so it is catching up")
 	case late > proofArrivalTolerance && drift > proofArrivalTolerance:
-		p.start(b, at, "the last block arrived late")
+		p.resetCount(b, at, "the last block arrived late")
 	default:
 		p.count++
 	}
 }
 
-// start resets the count, with b as the base.
-func (p *Proof) start(b chain.Block, at time.Time, why string) {
+// resetCount resets the count, with b as the base.
+func (p *Proof) resetCount(b chain.Block, at time.Time, why string) {
 	p.base, p.last, p.since, p.lastArrival, p.count, p.why = b, b, at, at, 0, why
 }
 

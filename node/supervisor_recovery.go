@@ -110,8 +110,8 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer request takes effect immediately
 	s.mu.Unlock()
 	state, reason := StateFailed, exit.String()
-	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuilt); {
-	case exit.rebuilt > 0 && rebuildDelay > 0:
+	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuildTime); {
+	case exit.rebuildTime > 0 && rebuildDelay > 0:
 		wait, reason = rebuildDelay, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
 			rebuilds, meter.FormatDuration(rebuildDelay), exit)
 	case failure != "":
@@ -136,7 +136,7 @@ func (s *Supervisor) countRebuild(exit Exit) {
 	switch {
 	case exit.upFor >= s.tuning.Budget.Window:
 		s.rebuilds = 0
-	case exit.rebuilt > 0 && !exit.Asked:
+	case exit.rebuildTime > 0 && !exit.Asked:
 		s.rebuilds++
 	}
 }

@@ -21,8 +21,8 @@ import (
 	"roundtable/logkey"
 )
 
-// running is a nodeos that was just started or adopted.
-type running struct {
+// runningNode is a nodeos that was just started or adopted.
+type runningNode struct {
 	nodeProcess
 	args     []string
 	drained  chan struct{} // closed when everything it wrote to our pipes has been read
@@ -30,23 +30,23 @@ type running struct {
 }
 
 // rebuilds reports whether this run rebuilds the state.
-func (r running) rebuilds() bool {
+func (r runningNode) rebuilds() bool {
 	return nodeargs.Parse(r.args).Has("snapshot", replayOption, hardReplayOption)
 }
 
 // launch adopts the keeper's running node, or else starts one.
-func (s *Supervisor) launch(ctx context.Context, o order, p plan) (running, error) {
+func (s *Supervisor) launch(ctx context.Context, o order, p plan) (runningNode, error) {
 	if kept := s.kept; kept != nil {
 		s.kept = nil
 		return s.adopt(ctx, kept, o), nil
 	}
 	c, drained, err := s.spawn(ctx, p)
 	if err != nil {
-		return running{}, err
+		return runningNode{}, err
 	}
 	s.log.Info("node started, paused", "pid", c.PID(), "start", s.Status().Starts, "program", s.program.Path,
 		"tag", s.program.Tag, "extra", strings.Join(p.args, " "))
-	return running{nodeProcess: c, args: s.args(p), drained: drained}, nil
+	return runningNode{nodeProcess: c, args: s.args(p), drained: drained}, nil
 }
 
 // run supervises one nodeos process until it has exited, or is left to the keeper.
@@ -75,7 +75,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		}
 		return s.publishExit(exit)
 	}
-	c.nodeProcess = &unwrapped{nodeProcess: c.nodeProcess}
+	c.nodeProcess = &wrapperBypass{nodeProcess: c.nodeProcess}
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if err := s.lock.SetChild(0); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
-	lines := s.cfg.Pipeline.since(mark) // read before Ended, so that late stdout lines cannot evict the error on stderr
+	lines := s.cfg.Pipeline.linesSince(mark) // read before Ended, so that late stdout lines cannot evict the error on stderr
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
@@ -106,7 +106,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		exit.upFor = exit.At.Sub(st.Since)
 	}
 	if c.rebuilds() {
-		exit.rebuilt = max(exit.Ran-exit.upFor, time.Millisecond)
+		exit.rebuildTime = max(exit.Ran-exit.upFor, time.Millisecond)
 	}
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
 	exit.Detail = redact.Text(exit.Detail)
@@ -282,7 +282,7 @@ func environment(env []string) []string {
 
 // supervise watches a child until it exits, and runs its sidecars while it is up. forced is the cause if the
 // supervisor killed the child; asked means that a stop was requested, and up that the child's API came up.
-func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
+func (s *Supervisor) supervise(ctx context.Context, c runningNode, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.currentTuning()
 	idleTimeout := t.StartTimeout
 	if c.rebuilds() {

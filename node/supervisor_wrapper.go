@@ -6,14 +6,14 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 )
 
-// unwrapped is a child process that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
+// wrapperBypass is a child process that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
 // wrappers, but a keeper from an older release may not.
-type unwrapped struct {
+type wrapperBypass struct {
 	nodeProcess
 	bypass nodeproc.Bypass
 }
 
-func (u *unwrapped) Signal(sig syscall.Signal) error {
+func (u *wrapperBypass) Signal(sig syscall.Signal) error {
 	switch {
 	case !u.bypass.Signal(u.PID(), sig):
 		return u.nodeProcess.Signal(sig)
@@ -23,7 +23,7 @@ func (u *unwrapped) Signal(sig syscall.Signal) error {
 	return nil
 }
 
-func (u *unwrapped) Kill() {
+func (u *wrapperBypass) Kill() {
 	u.bypass.Signal(u.PID(), syscall.SIGKILL) // nodeos may have left the process group
 	u.nodeProcess.Kill()
 }
