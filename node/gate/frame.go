@@ -81,13 +81,13 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 // mayBeginLine reports whether a packet begins with a log header, possibly without the function name.
 func mayBeginLine(p []byte) bool {
 	s := trimJournalPrefix(string(p[:min(len(p), 2*headLen)]))
-	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
+	return hasHeader(s) || len(s) > headMethod && s[headMethod] == ']'
 }
 
 func (f *framer) loneNewline() (done, violation bool) {
 	done, violation = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {
-		f.twoWrites = f.twoWrites || hasHead(trimJournalPrefix(string(f.text)))
+		f.twoWrites = f.twoWrites || hasHeader(trimJournalPrefix(string(f.text)))
 		if f.oneWrite { // under two-write framing, the previous message had not ended
 			f.trust, violation = untrusted, true
 		}

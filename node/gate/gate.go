@@ -88,8 +88,8 @@ type Gate struct {
 	mu            sync.Mutex // serializes log parsing, request checks, recording and Close [S4]
 	permit        Permit
 	newestEpoch   uint64 // highest epoch ever permitted
-	closed        uint64 // this epoch and all earlier ones never sign again [S1]
-	sealed        string
+	closedEpoch   uint64 // this epoch and all earlier ones never sign again [S1]
+	sealReason    string
 	records       []*Signed               // ascending by slot and by epoch; the newest maxRecords
 	answers       map[chain.Slot][]string // signatures issued for the slots in records
 	confirmed     chain.Block             // newest block accepted by Confirm
@@ -190,8 +190,8 @@ func (g *Gate) Close(epoch uint64) Signed {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	last := g.lastOf(epoch)
-	if epoch > g.closed {
-		g.closed = epoch
+	if epoch > g.closedEpoch {
+		g.closedEpoch = epoch
 		g.cfg.Log.Debug("gate closed", "epoch", epoch, "signed", last.Slot, "num", last.Num)
 		g.notify()
 	}
@@ -208,8 +208,8 @@ func (g *Gate) Seal(reason string) {
 
 // The caller holds g.mu.
 func (g *Gate) seal(reason string) {
-	if g.sealed == "" {
-		g.sealed = reason
+	if g.sealReason == "" {
+		g.sealReason = reason
 		g.cfg.Log.Error("gate sealed until restart", "reason", reason)
 		g.notify()
 	}
@@ -300,11 +300,11 @@ func (g *Gate) Events() <-chan struct{} {
 }
 
 func (g *Gate) notify() {
-	g.count.setSigningState(g.open(), g.sealed)
+	g.count.setSigningState(g.open(), g.sealReason)
 	g.changed.Store(struct{}{})
 }
 
-func (g *Gate) open() bool { return g.sealed == "" && g.permit.Epoch > g.closed }
+func (g *Gate) open() bool { return g.sealReason == "" && g.permit.Epoch > g.closedEpoch }
 
 // lastOf returns the newest record of an epoch, or the zero Signed if there is none. Records of old epochs may be gone,
 // but those epochs are over.
@@ -371,7 +371,7 @@ func (g *Gate) Brief() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := Status{
-		Permit: g.permit, Closed: g.closed, Sealed: g.sealed, Open: g.open(),
+		Permit: g.permit, Closed: g.closedEpoch, Sealed: g.sealReason, Open: g.open(),
 		Highest: g.highest, Given: g.highestIssued, LastStarted: g.lastStarted, Run: g.runs,
 		LastRequest: g.count.lastRequest,
 		Signatures:  g.count.signatures.Load(), Wanted: g.waitingSlot, SignerFailed: g.signerFailed,

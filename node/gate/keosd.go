@@ -41,12 +41,12 @@ func (e unavailableError) Unwrap() []error { return []error{e.error, ErrSignerUn
 
 // KeosdSigner forwards requests to a keosd, or to any server with its wallet protocol. It is safe for concurrent use.
 type KeosdSigner struct {
-	base    string // scheme and host for the requests
-	where   string // the address for messages, without a user or password
-	user    *url.Userinfo
-	client  *http.Client
-	timeout time.Duration
-	names   atomic.Pointer[[]string]
+	base        string // scheme and host for the requests
+	displayAddr string // the address for messages, without a user or password
+	user        *url.Userinfo
+	client      *http.Client
+	timeout     time.Duration
+	names       atomic.Pointer[[]string]
 }
 
 // NewKeosdSigner is like OpenKeosd, but requires keosd to be reachable.
@@ -78,13 +78,13 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	path := strings.TrimSuffix(u.Path, keosdSignPath) // as in a signature-provider line
 	switch {
 	case u.Scheme == "unix" && u.Host == "" && strings.HasPrefix(path, "/"):
-		s.base, s.where = "http://localhost", "unix://"+path
+		s.base, s.displayAddr = "http://localhost", "unix://"+path
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", path)
 		}
 	case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && (path == "" || path == "/"):
 		s.base = u.Scheme + "://" + u.Host
-		s.where = s.base
+		s.displayAddr = s.base
 	default:
 		return nil, fmt.Errorf("%w: its address must be http://host:port, https://host:port or unix:///path.sock",
 			ErrKeosd)
@@ -111,7 +111,7 @@ func (s *KeosdSigner) Refresh(ctx context.Context) error {
 	}
 	if len(names) == 0 {
 		return unavailableError{fmt.Errorf("%w: %s: its unlocked wallets hold no K1 key; import the producer's key "+
-			"(cleos wallet import) or unlock the wallet that has it", ErrKeosd, s.where)}
+			"(cleos wallet import) or unlock the wallet that has it", ErrKeosd, s.displayAddr)}
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -162,7 +162,7 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 		return s.responseError(resp.StatusCode, answer)
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("%w: %s: its response cannot be parsed; is it a keosd?", ErrKeosd, s.where)
+		return fmt.Errorf("%w: %s: its response cannot be parsed; is it a keosd?", ErrKeosd, s.displayAddr)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (s *KeosdSigner) transportError(err error) error {
 		err = failed.Err // strip the method and the URL
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %s: no answer within %s; check its load and its log: %w", ErrKeosd, s.where, s.timeout, err)
+		return fmt.Errorf("%w: %s: no answer within %s; check its load and its log: %w", ErrKeosd, s.displayAddr, s.timeout, err)
 	}
 	remedy := "start it, or correct signer.url"
 	switch {
@@ -181,7 +181,7 @@ func (s *KeosdSigner) transportError(err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		remedy += "; the service cannot see /home, /root or /tmp"
 	}
-	err = fmt.Errorf("%w: %s: %w; %s", ErrKeosd, s.where, err, remedy)
+	err = fmt.Errorf("%w: %s: %w; %s", ErrKeosd, s.displayAddr, err, remedy)
 	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return unavailableError{err}
 	}
@@ -202,11 +202,11 @@ func (s *KeosdSigner) responseError(status int, answer []byte) error {
 	}
 	_ = json.Unmarshal(answer, &e) // other responses have no error name
 	if remedy := keosdRemedies[e.Error.Name]; remedy != "" {
-		return unavailableError{fmt.Errorf("%w: %s: %s; %s", ErrKeosd, s.where, e.Error.Name, remedy)}
+		return unavailableError{fmt.Errorf("%w: %s: %s; %s", ErrKeosd, s.displayAddr, e.Error.Name, remedy)}
 	}
-	if status == http.StatusBadRequest && s.base == s.where { // over TCP keosd checks the Host header, and logs nothing
+	if status == http.StatusBadRequest && s.base == s.displayAddr { // over TCP keosd checks the Host header, and logs nothing
 		return fmt.Errorf("%w: %s: status 400; it accepts only its http-server-address as the host, so put that IP address "+
-			"into signer.url, or give keosd an http-alias", ErrKeosd, s.where)
+			"into signer.url, or give keosd an http-alias", ErrKeosd, s.displayAddr)
 	}
-	return fmt.Errorf("%w: %s: status %d; check its log, and that it is a keosd with the wallet API", ErrKeosd, s.where, status)
+	return fmt.Errorf("%w: %s: status %d; check its log, and that it is a keosd with the wallet API", ErrKeosd, s.displayAddr, status)
 }

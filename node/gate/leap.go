@@ -49,12 +49,12 @@ var headReports = [...]struct{ prefix, method string }{
 // read handles a trusted line. It returns false if the line needs no Leap-specific handling. Like parseLine, it is
 // strict about lines that could permit a signature and lenient about those that revoke one.
 func (l *leapLog) read(s string, main []string) (logLine, bool) {
-	if s = trimJournalPrefix(s); !hasHead(s) {
+	if s = trimJournalPrefix(s); !hasHeader(s) {
 		return logLine{}, false
 	}
 	message := s[headLen:]
 	writtenBy := func(level, file, method string) bool {
-		return headOf(s, level, file) && slices.Contains(main, s[headThread:headFile-1]) &&
+		return headerMatches(s, level, file) && slices.Contains(main, s[headThread:headFile-1]) &&
 			strings.TrimRight(s[headMethod:headEnd], " ") == method
 	}
 	switch {

@@ -58,21 +58,21 @@ func trimJournalPrefix(s string) string {
 	return s
 }
 
-// hasHead reports whether s, with no journal prefix, has a log line's header.
-func hasHead(s string) bool { return len(s) >= headLen && s[headEnd:headLen] == "] " }
+// hasHeader reports whether s, with no journal prefix, has a log line's header.
+func hasHeader(s string) bool { return len(s) >= headLen && s[headEnd:headLen] == "] " }
 
 // parseLine parses a line from nodeos' producer_plugin logger. It is strict about lines that could permit a signature
 // (main thread, level, file, function, and the whole message) and lenient about those that revoke one. main lists the
 // possible names of the main thread.
 func parseLine(s string, main []string) logLine {
 	s = trimJournalPrefix(s)
-	if !hasHead(s) {
+	if !hasHeader(s) {
 		return logLine{}
 	}
 	thread, message := s[headThread:headFile-1], s[headLen:]
 	switch {
 	case strings.HasPrefix(message, logline.Starting):
-		if l, ok := parseStart(message); ok && trustedHead(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
+		if l, ok := parseStart(message); ok && isTrustedHeader(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
 			if slices.Contains(main, thread) {
 				return l
 			}
@@ -80,7 +80,7 @@ func parseLine(s string, main []string) logLine {
 		}
 		return logLine{kind: lineVoid, unknown: message}
 	case strings.HasPrefix(message, logline.Timer):
-		if num, ok := parseTimer(message); ok && trustedHead(s) && slices.Contains(main, thread) {
+		if num, ok := parseTimer(message); ok && isTrustedHeader(s) && slices.Contains(main, thread) {
 			return logLine{kind: lineTimer, num: num}
 		}
 		return logLine{kind: lineVoid, unknown: message}
@@ -96,12 +96,12 @@ func parseLine(s string, main []string) logLine {
 	return logLine{}
 }
 
-// trustedHead checks the header of a producer_plugin debug line, except its thread and function.
-func trustedHead(s string) bool { return headOf(s, "debug", producerFile) }
+// isTrustedHeader checks the header of a producer_plugin debug line, except its thread and function.
+func isTrustedHeader(s string) bool { return headerMatches(s, "debug", producerFile) }
 
-// headOf validates a line's header except its thread and function. level must be padded, and file must end with a
-// colon.
-func headOf(s, level, file string) bool {
+// headerMatches validates a line's header except its thread and function. level must be padded, and file must end with
+// a colon.
+func headerMatches(s, level, file string) bool {
 	if s[:headTime-1] != level || s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
 		return false
 	}
@@ -184,9 +184,9 @@ func (p blockPhase) String() string {
 	return [...]string{"none", "started", "armed", "void"}[p]
 }
 
-// announced is the latest block that nodeos started, and what was signed for it. Each announcement permits one digest,
-// which any of our keys may sign [L8].
-type announced struct {
+// announcedBlock is the latest block that nodeos started, and what was signed for it. Each announcement permits one
+// digest, which any of our keys may sign [L8].
+type announcedBlock struct {
 	phase           blockPhase
 	num             uint32
 	slot            chain.Slot
@@ -201,10 +201,10 @@ type announced struct {
 }
 
 // next applies a trusted line. It returns a new value for a lineStart; otherwise it updates and returns a.
-func (a *announced) next(l logLine) *announced {
+func (a *announcedBlock) next(l logLine) *announcedBlock {
 	switch l.kind {
 	case lineStart:
-		return &announced{
+		return &announcedBlock{
 			phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer,
 			derived: l.derived, oneWrite: l.oneWrite, uncertainReason: l.uncertainReason,
 		}
@@ -227,7 +227,7 @@ func (a *announced) next(l logLine) *announced {
 	return a
 }
 
-func (a *announced) void() {
+func (a *announcedBlock) void() {
 	if a.phase != phaseNone {
 		a.phase = phaseVoid
 	}

@@ -32,7 +32,7 @@ type run struct {
 	frame       framer
 	main        []string // possible names of nodeos' main thread in this run's log; nil before the first line
 	otherThread string   // thread of the last announcement that did not come from the main thread, "" if there was none
-	block       *announced
+	block       *announcedBlock
 	log         logHealth
 	leap        leapLog
 	watch       clockWatch // closed when the run ends
@@ -70,7 +70,7 @@ func (g *Gate) Adopt(fd int, leap5 bool) {
 }
 
 func (g *Gate) begin(r *run) {
-	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueueSize), watchClock()
+	r.block, r.lines, r.watch = &announcedBlock{}, make(chan []byte, lineQueueSize), watchClock()
 	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
 	r.leap.clockSet = r.watch.wasSet
 	g.mu.Lock()
@@ -221,7 +221,7 @@ func (r *run) doubtfulLine(text string) {
 }
 
 func (g *Gate) line(r *run, text string) {
-	if r.main == nil && hasHead(trimJournalPrefix(text)) {
+	if r.main == nil && hasHeader(trimJournalPrefix(text)) {
 		r.main = mainThreads(r.fd, r.adopted)
 	}
 	l, ok := r.leap.read(text, r.main)

@@ -191,7 +191,7 @@ func allowedPeer(c *net.UnixConn) (pid int, err error) {
 	return int(cred.Pid), nil
 }
 
-// hungUp checks the connection without waiting: nil while nodeos waits for the response, otherwise errHungUp.
+// hungUp checks the connection without waiting: nil while nodeos waits for the response, otherwise an error.
 func hungUp(c *net.UnixConn) error {
 	raw, err := c.SyscallConn()
 	if err != nil {
