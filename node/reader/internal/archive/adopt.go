@@ -58,7 +58,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	}
 	a.mu.Unlock()
 
-	var top *contents
+	var top *bundleHeaders
 	for r.First <= r.Last {
 		// Find the highest complete bundle, whose blocks link to ours, and then the lowest.
 		number := r.Last

@@ -41,8 +41,8 @@ type Archive struct {
 	progress         notify.Value[struct{}] // signals each success or failure of packer or uploader
 	survey           survey                 // owned by the uploader
 
-	syncing sync.Mutex // taken before mu
-	synced  uint64     // journal segments before this one are durable
+	syncing       sync.Mutex // taken before mu
+	syncedSegment uint64     // journal segments before this one are durable
 
 	mu             sync.Mutex
 	chain          chain

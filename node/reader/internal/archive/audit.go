@@ -37,7 +37,7 @@ func (a *Archive) unchecked() ranges {
 
 func (a *Archive) audit(ctx context.Context) error {
 	a.mu.Lock()
-	expected, whole, ready := a.unchecked(), !a.audited, a.chain.firstKnown
+	expected, whole, ready := a.unchecked(), !a.audited, a.chain.startSearched
 	a.mu.Unlock()
 	if !ready || !whole && len(expected) == 0 {
 		return nil

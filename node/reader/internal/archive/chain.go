@@ -48,7 +48,7 @@ type chain struct {
 	bundled ranges              // the final blocks in the spool or in the store
 	edges   map[uint32]block.ID // ids of the final blocks at the boundaries of the bundled ranges
 
-	firstKnown bool // the store has been searched for blocks before ours
+	startSearched bool // the store has been searched for blocks before ours
 
 	lastForkedOut block.ID // the last ignored block known to be on an abandoned fork
 	forkHeight    uint32   // that fork diverged at or below this height
@@ -146,8 +146,8 @@ func (c *chain) span() block.Span {
 	if i := c.have.search(c.start); i < len(c.have) {
 		s.First = max(c.have[i].First, c.start)
 	}
-	if earliest := max(c.start, block.First); s.First > earliest && (c.start != 0 || !c.firstKnown) {
-		s.Earliest, s.Searching = earliest, !c.firstKnown
+	if earliest := max(c.start, block.First); s.First > earliest && (c.start != 0 || !c.startSearched) {
+		s.Earliest, s.Searching = earliest, !c.startSearched
 	}
 	return s
 }

@@ -68,7 +68,7 @@ func (a *Archive) Sync() error {
 	saved := a.snapshot()
 	a.mu.Unlock()
 
-	if err := a.journal.sync(a.synced); err != nil {
+	if err := a.journal.sync(a.syncedSegment); err != nil {
 		// The kernel may have dropped the data, and a second fsync would still succeed.
 		err = fmt.Errorf("%w: %w", ErrReopen, err)
 		a.mu.Lock()
@@ -76,7 +76,7 @@ func (a *Archive) Sync() error {
 		a.mu.Unlock()
 		return err
 	}
-	a.synced = saved.End.Segment
+	a.syncedSegment = saved.End.Segment
 	data, err := json.Marshal(saved)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (a *Archive) Sync() error {
 func (a *Archive) snapshot() checkpoint {
 	c := &a.chain
 	saved := checkpoint{Version: checkpointVersion, End: a.journal.end, Bundled: slices.Clone(c.bundled)}
-	if c.firstKnown {
+	if c.startSearched {
 		saved.Explored, saved.Conflicts = a.origin(), map[string]savedConflict{}
 		for name, conflict := range a.conflicts {
 			saved.Conflicts[name] = savedConflict{conflict.err.Error(), conflict.missingFile}
@@ -126,7 +126,7 @@ func (a *Archive) recover() error {
 	if err := a.restore(saved); err != nil {
 		return err
 	}
-	a.synced = saved.End.Segment
+	a.syncedSegment = saved.End.Segment
 	at := saved.End
 	if info, err := os.Stat(a.journal.path(at.Segment)); at.Offset > 0 && (err != nil || info.Size() < at.Offset) {
 		at = position{Segment: at.Segment + 1} // do not reuse offsets that the checkpoint refers to
@@ -186,7 +186,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 
 func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
-	c.bundled, c.firstKnown = saved.Bundled, saved.Explored == a.origin()
+	c.bundled, c.startSearched = saved.Bundled, saved.Explored == a.origin()
 	for name, s := range saved.Conflicts { // kept until the files are rechecked
 		a.conflicts[name] = conflict{err: errors.New(s.Error), missingFile: s.Lacks}
 	}

@@ -78,7 +78,7 @@ func (a *Archive) claim(ctx context.Context) error {
 	}
 	a.mu.Lock()
 	c, stored := &a.chain, a.listed
-	ours := a.audited && a.survey.compared && len(a.conflicts) == 0 && len(stored) == 1 && len(c.have) == 1 &&
+	ours := a.audited && a.survey.chainCompared && len(a.conflicts) == 0 && len(stored) == 1 && len(c.have) == 1 &&
 		c.bundled.contains(stored.last())
 	a.mu.Unlock()
 	switch {

@@ -31,7 +31,7 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	eligible := a.chain.bundled.without(a.spool.blocks()).without(a.conflicting())
 	a.mu.Unlock()
 	last := eligible.last()
-	if last == a.survey.pruned || last <= keptOneBlocks+block.First {
+	if last == a.survey.prunedThrough || last <= keptOneBlocks+block.First {
 		return nil
 	}
 	s, err := a.remote.store(ctx)
@@ -42,7 +42,8 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.survey.pruned = last // even if deleting fails (say, for lack of permission), so that retries do not delay uploads
+	// Advance even if deleting fails (say, for lack of permission), so that retries do not delay uploads.
+	a.survey.prunedThrough = last
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		redundant, err := a.redundantFiles(ctx, s, base, files[base])
 		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // now recorded as a conflict or a gap

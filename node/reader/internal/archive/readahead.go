@@ -46,10 +46,10 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 		}
 	}
 	if s.bundles[base] == nil {
-		if !s.ahead.TryAcquire(s.expected) {
+		if !s.ahead.TryAcquire(s.estimatedSize) {
 			return false
 		}
-		s.load(base, s.ahead, s.expected)
+		s.load(base, s.ahead, s.estimatedSize)
 	}
 	r.prefetched, s.streams[r] = append(r.prefetched, s.hold(base)), true
 	return true

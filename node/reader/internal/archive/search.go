@@ -21,19 +21,19 @@ const searchInterval = 15 * time.Second
 type survey struct {
 	missingBlock atomic.Uint32 // a block whose bundle was not found in the store, or 0
 
-	checked          bool      // Archive.check has run, and need not run again yet
-	empty            bool      // the last check found no bundles in the store
-	compared         bool      // Archive.compare found no sign of another chain
-	explored         bool      // bundles before our first block were imported since the last check
-	uploadsSucceeded bool      // the last bundle uploads succeeded
-	probed           uint32    // our lowest block when probe last found an older bundle
-	searched         ranges    // the gaps covered by the last search
-	next             time.Time // when the next search is due
-	pruned           uint32    // the highest uploaded block at the last pruning
+	checked              bool      // Archive.check has run, and need not run again yet
+	empty                bool      // the last check found no bundles in the store
+	chainCompared        bool      // Archive.compare found no sign of another chain
+	olderBundlesImported bool      // bundles before our first block were imported since the last check
+	uploadsSucceeded     bool      // the last bundle uploads succeeded
+	probedFirst          uint32    // our lowest block when probe last found an older bundle
+	searched             ranges    // the gaps covered by the last search
+	next                 time.Time // when the next search is due
+	prunedThrough        uint32    // the highest uploaded block at the last pruning
 }
 
-// contents holds a bundle's block headers. first and last are zero if the bundle is unreadable.
-type contents struct {
+// bundleHeaders holds a bundle's block headers. first and last are zero if the bundle is unreadable.
+type bundleHeaders struct {
 	all         []block.Header
 	first, last block.Header
 }
@@ -67,16 +67,16 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	horizon, finishing := min(c.highestIrreversible(), c.expectedRange().Last), a.finishing
 	hasFinal, have := c.tip.Number() != 0, slices.Clone(c.have)
 	wanted := c.gaps()
-	if !v.explored && c.start == 0 && hasFinal {
+	if !v.olderBundlesImported && c.start == 0 && hasFinal {
 		wanted = have.missing(Range{block.First, horizon})
 	}
 	a.mu.Unlock()
 
-	if !v.compared && hasFinal {
+	if !v.chainCompared && hasFinal {
 		if err := a.compare(ctx, have); err != nil {
 			return false, err
 		}
-		v.compared = true
+		v.chainCompared = true
 	}
 	if searchDue || fresh {
 		if err := a.claim(ctx); err != nil {
@@ -92,25 +92,25 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 		}
 		v.searched, v.next = wanted, time.Now().Add(searchInterval)
 	}
-	v.explored = v.explored || hasFinal
-	if v.explored || v.empty {
+	v.olderBundlesImported = v.olderBundlesImported || hasFinal
+	if v.olderBundlesImported || v.empty {
 		a.mu.Lock()
-		c.firstKnown = true
+		c.startSearched = true
 		a.publish(false)
 		a.mu.Unlock()
 	}
-	return v.compared || v.empty || finishing, nil
+	return v.chainCompared || v.empty || finishing, nil
 }
 
 // probe looks for the bundle before our first block. A reader that started earlier may have uploaded it by now.
 func (a *Archive) probe(ctx context.Context) error {
 	span := a.span.Load()
-	if a.config.Start != 0 || span.First <= block.First || a.survey.probed == span.First {
+	if a.config.Start != 0 || span.First <= block.First || a.survey.probedFirst == span.First {
 		return nil
 	}
 	found, err := a.remote.survey(ctx, Range{span.First - 1, span.First - 1})
 	if len(found) > 0 {
-		a.survey.checked, a.survey.probed = false, span.First
+		a.survey.checked, a.survey.probedFirst = false, span.First
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (a *Archive) check(ctx context.Context) (err error) {
 		}
 	}
 	v.missingBlock.CompareAndSwap(missingBlock, 0)
-	v.checked, v.compared, v.explored = true, false, false
+	v.checked, v.chainCompared, v.olderBundlesImported = true, false, false
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -157,19 +157,19 @@ func (a *Archive) check(ctx context.Context) (err error) {
 }
 
 // inspect reads the bundle containing a block from the store, and compares it with our final blocks.
-func (a *Archive) inspect(ctx context.Context, number uint32) (contents, error) {
+func (a *Archive) inspect(ctx context.Context, number uint32) (bundleHeaders, error) {
 	_, e, err := a.download(ctx, number)
 	return e, err
 }
 
 // download is like inspect, but also returns the file.
-func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents, error) {
+func (a *Archive) download(ctx context.Context, number uint32) ([]byte, bundleHeaders, error) {
 	a.mu.Lock()
 	known, expected := a.conflicts[bundleName(number)]
 	expected = expected || a.chain.bundled.contains(bundleOf(number).Last)
 	a.mu.Unlock()
 	if known.recentlyChecked() {
-		return nil, contents{}, known.err
+		return nil, bundleHeaders{}, known.err
 	}
 	var headers []block.Header
 	data, err := a.remote.bundle(ctx, number)
@@ -183,9 +183,9 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 		headers, err = readHeaders(bytes.NewReader(data), number)
 	}
 	if err := a.checkStoredBundle(number, headers, err); err != nil {
-		return nil, contents{}, err
+		return nil, bundleHeaders{}, err
 	}
-	return data, contents{headers, headers[0], headers[len(headers)-1]}, nil
+	return data, bundleHeaders{headers, headers[0], headers[len(headers)-1]}, nil
 }
 
 // searchGap fills as much of a gap as possible from the store.

@@ -39,7 +39,7 @@ type shelf struct {
 	onDemand, ahead *weighted.Weighted
 	decoders        sync.Pool
 
-	open    context.Context // canceled by close
+	ctx     context.Context // canceled by close
 	cancel  context.CancelFunc
 	loading sync.WaitGroup
 
@@ -50,7 +50,7 @@ type shelf struct {
 	reserved        int // memory of all bundles
 	activeDownloads int
 	lastSize        int   // size of the most recently unpacked bundle
-	expected        int64 // estimated download size, from the largest recent one
+	estimatedSize   int64 // estimated download size, from the largest recent one
 
 	streams   map[*readAhead]bool // clients with prefetched bundles
 	lingering map[*cachedBundle]bool
@@ -73,12 +73,12 @@ type cachedBundle struct {
 
 func newShelf(dir string, fetch loader) *shelf {
 	s := &shelf{
-		dir: dir, capacity: shelfBytes, fetch: fetch, bundles: map[uint32]*cachedBundle{}, expected: downloadBytes / 8,
+		dir: dir, capacity: shelfBytes, fetch: fetch, bundles: map[uint32]*cachedBundle{}, estimatedSize: downloadBytes / 8,
 		onDemand: weighted.NewWeighted(downloadBytes), ahead: weighted.NewWeighted(downloadBytes),
 		aheadLimit: aheadBytes, streams: map[*readAhead]bool{}, lingering: map[*cachedBundle]bool{},
 	}
 	s.decoders.New = func() any { return &dbin.Decoder{Reuse: true} }
-	s.open, s.cancel = context.WithCancel(context.Background())
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
 
@@ -111,7 +111,7 @@ func (s *shelf) claim(ctx context.Context, base uint32) (*cachedBundle, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.bundles[base] == nil {
-		weight := s.expected
+		weight := s.estimatedSize
 		s.mu.Unlock()
 		err := s.onDemand.Acquire(ctx, weight)
 		s.mu.Lock()
@@ -175,10 +175,10 @@ func (s *shelf) load(base uint32, limiter *weighted.Weighted, weight int64) {
 	s.loading.Go(func() {
 		var size int
 		decoder := s.decoders.Get().(*dbin.Decoder)
-		size, b.err = s.fetch(s.open, &b.unpacked, decoder, base)
+		size, b.err = s.fetch(s.ctx, &b.unpacked, decoder, base)
 		s.decoders.Put(decoder)
 		s.mu.Lock()
-		s.expected = min(max(int64(size), s.expected*3/4, minDownload), downloadBytes)
+		s.estimatedSize = min(max(int64(size), s.estimatedSize*3/4, minDownload), downloadBytes)
 		s.activeDownloads--
 		b.loaded = true
 		if b.err == nil {
@@ -210,7 +210,7 @@ func (s *shelf) drop(b *cachedBundle) {
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}
-	for s.idle.Len() > 0 && s.open.Err() != nil || s.idle.Len() > idleBundles ||
+	for s.idle.Len() > 0 && s.ctx.Err() != nil || s.idle.Len() > idleBundles ||
 		s.idle.Len() > 1 && s.idleSize > idleBytes {
 		s.discardOldest()
 	}

@@ -79,7 +79,7 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 	c := &a.chain
 	switch {
 	case number < c.start:
-	case !c.firstKnown && number >= block.First && number < c.span().First:
+	case !c.startSearched && number >= block.First && number < c.span().First:
 		return nil, block.ErrGap
 	case c.have.contains(number):
 		return c.finalEntry(number), nil
