@@ -11,9 +11,9 @@ import (
 
 // textOutput prints each block in a single Write, so that consumers get it immediately.
 type textOutput struct {
-	json, fire io.Writer
-	announced  bool // FIRE INIT has been printed
-	line       []byte
+	json, fire  io.Writer
+	initPrinted bool // FIRE INIT has been printed
+	line        []byte
 }
 
 func (t *textOutput) write(b *block.Block) (err error) {
@@ -28,8 +28,8 @@ func (t *textOutput) write(b *block.Block) (err error) {
 	if t.fire == nil {
 		return nil
 	}
-	if t.line = t.line[:0]; !t.announced {
-		t.line, t.announced = append(t.line, "FIRE INIT 3.0 "+block.Type+"\n"...), true
+	if t.line = t.line[:0]; !t.initPrinted {
+		t.line, t.initPrinted = append(t.line, "FIRE INIT 3.0 "+block.Type+"\n"...), true
 	}
 	t.line = fmt.Appendf(t.line, "FIRE BLOCK %d %s %d %s %d %d ",
 		b.Number(), b.ID, b.Parent.Number(), b.Parent, b.LIB, b.Time.UnixNano())
