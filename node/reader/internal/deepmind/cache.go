@@ -20,15 +20,15 @@ const (
 	transactionWeight = 512 << 10
 )
 
-// contract is one version of an account's ABI, parsed on first use.
-type contract struct {
+// abiVersion is one version of an account's ABI, parsed on first use.
+type abiVersion struct {
 	raw    unique.Handle[string] // many accounts have the same ABI
 	weight int                   // 0 until it has been parsed
 	broken bool
 
 	// asNodeos is the same ABI parsed by nodeos' rules, for data that Firehose's dialect cannot decode. It is created
 	// on demand, with nodeosRules set and no asNodeos of its own.
-	asNodeos    *contract
+	asNodeos    *abiVersion
 	nodeosRules bool
 
 	parsed *abi.ABI      // nil unless it is in the cache
@@ -37,16 +37,16 @@ type contract struct {
 }
 
 // newContract returns nil for an empty or oversized ABI.
-func newContract(raw []byte) *contract {
+func newContract(raw []byte) *abiVersion {
 	if len(raw) == 0 || len(raw) > maxABISize {
 		return nil
 	}
-	return &contract{raw: unique.Make(string(raw))}
+	return &abiVersion{raw: unique.Make(string(raw))}
 }
 
-func (k *contract) nodeosDialect() *contract {
+func (k *abiVersion) nodeosDialect() *abiVersion {
 	if k.asNodeos == nil {
-		k.asNodeos = &contract{raw: k.raw, nodeosRules: true}
+		k.asNodeos = &abiVersion{raw: k.raw, nodeosRules: true}
 	}
 	return k.asNodeos
 }
@@ -73,7 +73,7 @@ func (c *cache) startBlock() {
 func (c *cache) startRound() { c.round, c.roundWeight = c.round+1, 0 }
 
 // get returns the parsed ABI, or nil if it is missing, broken, or over the block's budget.
-func (c *cache) get(k *contract) *abi.ABI {
+func (c *cache) get(k *abiVersion) *abi.ABI {
 	if k == nil {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (c *cache) get(k *contract) *abi.ABI {
 	return parsed
 }
 
-func (c *cache) keep(k *contract, parsed *abi.ABI) {
+func (c *cache) keep(k *abiVersion, parsed *abi.ABI) {
 	if k.entry != nil {
 		c.recent.MoveToFront(k.entry)
 		return
@@ -112,12 +112,12 @@ func (c *cache) keep(k *contract, parsed *abi.ABI) {
 
 func (c *cache) shrinkTo(weight int) {
 	for c.weight > weight {
-		c.drop(c.recent.Back().Value.(*contract))
+		c.drop(c.recent.Back().Value.(*abiVersion))
 	}
 }
 
 // drop evicts an ABI's parsed form. k may be nil.
-func (c *cache) drop(k *contract) {
+func (c *cache) drop(k *abiVersion) {
 	if k != nil && k.entry != nil {
 		c.recent.Remove(k.entry)
 		c.weight -= k.weight
@@ -125,7 +125,7 @@ func (c *cache) drop(k *contract) {
 	}
 }
 
-func (k *contract) parse() *abi.ABI {
+func (k *abiVersion) parse() *abi.ABI {
 	raw := k.raw.Value()
 	parse := abi.ParseFirehose
 	if k.nodeosRules {

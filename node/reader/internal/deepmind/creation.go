@@ -26,8 +26,8 @@ type creation struct {
 	creator uint32 // the creator's index in execution order; a root holds its own index
 
 	// Set by creationTree.
-	executed uint32
-	children span // indexes into the list of creations
+	executionIndex uint32
+	children       span // indexes into the list of creations
 }
 
 // readCreation parses the fields "kind action".
@@ -85,7 +85,7 @@ func (t *creationTree) executeNext() {
 	t.notified, t.waiting = append(t.notified[:0], t.waiting[top]), t.waiting[:top]
 	for i := 0; i < len(t.notified); i++ {
 		node := &t.nodes[t.notified[i]]
-		node.executed, node.children.from = t.executed, t.next
+		node.executionIndex, node.children.from = t.executed, t.next
 		for ; t.next < len(t.nodes) && t.nodes[t.next].creator == t.executed; t.next++ {
 			if t.nodes[t.next].kind == createRoot {
 				break
@@ -115,7 +115,7 @@ func (t *creationTree) writeRoot(out *protobuf.Writer, root int) {
 		node := &t.nodes[step.node]
 		start := out.Begin(field.TransactionTrace_CreationTree)
 		out.Int(field.CreationFlatNode_CreatorActionIndex, int64(step.parent))
-		out.Uint(field.CreationFlatNode_ExecutionActionIndex, uint64(node.executed))
+		out.Uint(field.CreationFlatNode_ExecutionActionIndex, uint64(node.executionIndex))
 		out.End(start)
 		for child := node.children.to - 1; child >= node.children.from; child-- {
 			t.walk = append(t.walk, walkStep{child, position})

@@ -17,7 +17,7 @@ const afterActions = math.MaxUint32
 type transactionOps struct {
 	protobuf.Writer // for each operation, its other fields and then the transaction
 	list            []transactionOp
-	written         int
+	nextToWrite     int
 }
 
 type transactionOp struct {
@@ -42,7 +42,7 @@ var (
 
 func (o *transactionOps) reset() {
 	o.Reset()
-	o.list, o.written = o.list[:0], 0
+	o.list, o.nextToWrite = o.list[:0], 0
 }
 
 // add reads the transaction that ends the line, and records the operation whose fields begin at offset from.
@@ -57,12 +57,12 @@ func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32
 }
 
 // skip omits all operations read so far from the output.
-func (o *transactionOps) skip() { o.written = len(o.list) }
+func (o *transactionOps) skip() { o.nextToWrite = len(o.list) }
 
 // write writes the operations of all actions up to and including action, unless already written or skipped.
 func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
-	for ; o.written < len(o.list) && o.list[o.written].action <= action; o.written++ {
-		op := &o.list[o.written]
+	for ; o.nextToWrite < len(o.list) && o.list[o.nextToWrite].action <= action; o.nextToWrite++ {
+		op := &o.list[o.nextToWrite]
 		start := out.Begin(op.kind.message)
 		out.Buf = append(out.Buf, op.fields.of(o.Buf)...)
 		_ = op.kind.write(out, op.kind.transaction, op.transaction.of(o.Buf), json) // already validated by add

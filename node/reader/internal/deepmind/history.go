@@ -7,9 +7,9 @@ import (
 )
 
 // contracts maps accounts to their ABIs.
-type contracts map[unpack.Name]*contract
+type contracts map[unpack.Name]*abiVersion
 
-func (all contracts) set(account unpack.Name, c *contract) {
+func (all contracts) set(account unpack.Name, c *abiVersion) {
 	if c == nil {
 		delete(all, account)
 	} else {
@@ -28,7 +28,7 @@ type history struct {
 type change struct {
 	block    uint32
 	account  unpack.Name
-	previous *contract // nil if there was none
+	previous *abiVersion // nil if there was none
 }
 
 // apply applies the data of a setabi action.

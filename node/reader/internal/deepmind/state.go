@@ -85,7 +85,7 @@ func (s stateWriter) blob(text string) {
 	s.raw(text)
 }
 
-func (s stateWriter) contract(account unpack.Name, c *contract) {
+func (s stateWriter) contract(account unpack.Name, c *abiVersion) {
 	_, _ = s.out.Write(binary.LittleEndian.AppendUint64(s.out.AvailableBuffer(), uint64(account)))
 	if c == nil {
 		s.number(0)
@@ -136,7 +136,7 @@ type stateReader struct {
 	inline bool // format 1, which has no catalog
 }
 
-func (s *stateReader) contract() *contract {
+func (s *stateReader) contract() *abiVersion {
 	number, known := uint64(s.Varuint()), uint64(len(s.abis))
 	switch {
 	case number == 0:
@@ -147,5 +147,5 @@ func (s *stateReader) contract() *contract {
 		s.Fail(fmt.Errorf("ABI %d is used before it is defined", number))
 		return nil
 	}
-	return &contract{raw: s.abis[number-1]}
+	return &abiVersion{raw: s.abis[number-1]}
 }
