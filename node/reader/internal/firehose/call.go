@@ -29,8 +29,8 @@ type call struct {
 	credentials Credentials
 	address     string
 	cancel      context.CancelCauseFunc
-	stalled     *time.Timer // armed only during a write
-	revoked     bool        // guarded by Server.rechecking
+	stallTimer  *time.Timer // armed only during a write
+	revoked     bool        // guarded by Server.reauthMu
 
 	mu    sync.Mutex
 	ended bool // the ResponseWriter must no longer be used
@@ -58,8 +58,8 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.finish(c)
-	c.stalled = time.AfterFunc(time.Hour, c.drop)
-	c.stalled.Stop()
+	c.stallTimer = time.AfterFunc(time.Hour, c.drop)
+	c.stallTimer.Stop()
 	if c.route.bidirectional {
 		c.control(func(rc *http.ResponseController) error { return rc.SetReadDeadline(time.Time{}) })
 	}
@@ -103,8 +103,8 @@ func (s *Server) admit(c *call, path string) error {
 	if c.route, known = s.routes[path]; !known {
 		return errorf(connect.CodeUnimplemented, "no method %.100q: reflection lists the services", path)
 	}
-	s.rechecking.RLock() // so that a call is either checked after a revocation or seen by Reauthorize
-	defer s.rechecking.RUnlock()
+	s.reauthMu.RLock() // so that a call is either checked after a revocation or seen by Reauthorize
+	defer s.reauthMu.RUnlock()
 	if err := s.authorize(c); err != nil {
 		s.refuse(ReasonCredentials, c.address)
 		return err
@@ -171,10 +171,10 @@ func (s *Server) refuse(reason, address string) {
 
 // Write sends p in chunks, so that the timeout measures progress whatever the size of a block.
 func (c *call) Write(p []byte) (int, error) {
-	defer c.stalled.Stop()
+	defer c.stallTimer.Stop()
 	var written int
 	for chunk := range slices.Chunk(p, writeChunk) {
-		c.stalled.Reset(c.server.limits.SendTimeout)
+		c.stallTimer.Reset(c.server.limits.SendTimeout)
 		n, err := c.ResponseWriter.Write(chunk)
 		c.server.bytes.Add(uint64(n))
 		if written += n; err != nil {
@@ -186,8 +186,8 @@ func (c *call) Write(p []byte) (int, error) {
 
 // Flush implements http.Flusher. After a failure the next Write fails too.
 func (c *call) Flush() {
-	defer c.stalled.Stop()
-	c.stalled.Reset(c.server.limits.SendTimeout)
+	defer c.stallTimer.Stop()
+	c.stallTimer.Reset(c.server.limits.SendTimeout)
 	_ = http.NewResponseController(c.ResponseWriter).Flush()
 }
 

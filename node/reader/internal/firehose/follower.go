@@ -114,7 +114,7 @@ func (f *follower) step(ctx context.Context, span block.Span) error {
 		return err
 	}
 	if f.undone {
-		if err := f.findTip(ctx, span); err != nil {
+		if err := f.rewindUndoneTip(ctx, span); err != nil {
 			return err
 		}
 	}

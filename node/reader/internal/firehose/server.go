@@ -40,7 +40,7 @@ type Server struct {
 
 	draining   context.Context // canceled when Drain starts
 	startDrain context.CancelFunc
-	rechecking sync.RWMutex
+	reauthMu   sync.RWMutex
 
 	mu        sync.Mutex
 	calls     map[*call]struct{}
@@ -153,8 +153,8 @@ func (s *Server) trackConnection(conn net.Conn, state http.ConnState) {
 // Reauthorize ends the running calls whose credentials Authorize no longer accepts. Call it when tokens have changed;
 // the server also does so every five seconds.
 func (s *Server) Reauthorize() {
-	s.rechecking.Lock()
-	defer s.rechecking.Unlock()
+	s.reauthMu.Lock()
+	defer s.reauthMu.Unlock()
 	for _, c := range s.runningCalls() {
 		if c.revoked {
 			continue

@@ -55,8 +55,8 @@ func (f *follower) tooFarAhead(ours block.Header) bool {
 	return passed >= 0 && passed+clockError < needed
 }
 
-// findTip moves the tip from an already undone block to its parent.
-func (f *follower) findTip(ctx context.Context, span block.Span) error {
+// rewindUndoneTip moves the tip from an already undone block to its parent.
+func (f *follower) rewindUndoneTip(ctx context.Context, span block.Span) error {
 	b, err := f.findForkedOut(ctx, span, f.at.tip)
 	if err == nil {
 		f.at.retreat(b.Parent)
