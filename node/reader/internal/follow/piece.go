@@ -31,10 +31,10 @@ func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 // pieceReader reads a piece up to its first zero byte. nodeos prints none, but after a power loss a file can contain
 // zeros in place of unsynced data.
 type pieceReader struct {
-	file   *os.File
-	offset int64
-	zeros  bool
-	err    error // I/O error
+	file      *os.File
+	offset    int64
+	foundZero bool
+	err       error // I/O error
 }
 
 func (f Folder) open(at position) (*pieceReader, error) {
@@ -60,7 +60,7 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	if i := bytes.IndexByte(p[:n], 0); i >= 0 {
-		n, r.zeros = i, true
+		n, r.foundZero = i, true
 	}
 	if r.offset += int64(n); n == 0 {
 		return 0, io.EOF
@@ -91,7 +91,7 @@ func (f Folder) pieceStart(number uint64) (pieceStart, error) {
 			return undecided, piece.err
 		case errors.Is(err, deepmind.ErrNoMemory):
 			return undecided, badLine(piece.file.Name(), position{number, lines.Offset(), lines.Line()}, err)
-		case errors.Is(err, io.EOF) && !piece.zeros:
+		case errors.Is(err, io.EOF) && !piece.foundZero:
 			return undecided, nil
 		case err != nil, bytes.HasPrefix(line, []byte("DMLOG START_BLOCK ")):
 			return withoutStartupLines, nil

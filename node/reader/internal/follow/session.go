@@ -124,7 +124,7 @@ func (s *session) readPiece(ctx context.Context) error {
 			err = piece.err
 		case !errors.Is(err, io.EOF):
 			err = badLine(piece.file.Name(), s.at, err)
-		case piece.zeros:
+		case piece.foundZero:
 			return s.skipPiece("it contains zeros, which can happen after a power loss")
 		case complete:
 			s.at, s.torn = position{Piece: s.at.Piece + 1}, len(lines.Rest()) > 0
