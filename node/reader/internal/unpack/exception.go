@@ -20,7 +20,7 @@ func (r *Reader) Exception() Exception {
 	w.Text(field.Exception_Message, r.Bytes())
 	for range r.each(1) {
 		if err := logMessage(&w, r.variant(0)); err != nil {
-			r.Fail(describe("log message of an exception", err))
+			r.Fail(wrapError("log message of an exception", err))
 		}
 	}
 	if r.err != nil {
@@ -63,7 +63,7 @@ func logMessage(w *protobuf.Writer, v variant) error {
 	if message.err != nil {
 		return message.err
 	}
-	return describe("context", context.err)
+	return wrapError("context", context.err)
 }
 
 // object looks up members and records the first missing one.

@@ -11,7 +11,8 @@ import (
 // maxJSONDepth limits the nesting of skipped values. The schema bounds the depth of parsed ones.
 const maxJSONDepth = 32
 
-// scanner reads JSON without allocating. After an error, it discards its input and returns zero values.
+// scanner reads JSON, and allocates only for strings with escapes. After an error, it discards its input and returns
+// zero values.
 type scanner struct {
 	text []byte
 	err  error

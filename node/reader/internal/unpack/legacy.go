@@ -54,7 +54,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 		r.Fail(err)
 	}
 	if err := r.Finish(); err != nil {
-		return block.Header{}, describe("block state", err)
+		return block.Header{}, wrapError("block state", err)
 	}
 	return header, nil
 }

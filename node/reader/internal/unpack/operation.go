@@ -26,7 +26,7 @@ func Permission(w *protobuf.Writer, f protobuf.Field, id uint64, json []byte) er
 func PermissionChange(w *protobuf.Writer, id uint64, json []byte) error {
 	c := converter{scanner: scanner{text: json}, w: w, permissionID: id}
 	c.object(permissionChange)
-	return describe("JSON", c.finish())
+	return wrapError("JSON", c.finish())
 }
 
 // Feature writes the JSON of a FEATURE_OP line as a Feature in field f.
@@ -37,7 +37,7 @@ func Feature(w *protobuf.Writer, f protobuf.Field, json []byte) error {
 func convert(w *protobuf.Writer, p *property, json []byte, permissionID uint64) error {
 	c := converter{scanner: scanner{text: json}, w: w, permissionID: permissionID}
 	c.message(p)
-	return describe("JSON", c.finish())
+	return wrapError("JSON", c.finish())
 }
 
 var resourceLimits = schema{

@@ -46,7 +46,7 @@ func packedTransaction(w *protobuf.Writer, r *Reader) {
 		err = fmt.Errorf("unknown compression %d", compression)
 	}
 	if err != nil {
-		r.Fail(describe("packed transaction", err))
+		r.Fail(wrapError("packed transaction", err))
 	}
 	id := sha256.Sum256(w.Buf[end:])
 	w.Buf = w.Buf[:end]

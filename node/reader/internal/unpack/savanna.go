@@ -37,10 +37,10 @@ func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
 	finalizerPolicy(w, field.Block_FinalizerPolicy, &finalizers)
 
 	if err := cmp.Or(
-		describe("signed block", signed.Finish()),
-		describe("finality data", finality.Finish()),
-		describe("proposer policy", proposers.Finish()),
-		describe("finalizer policy", finalizers.Finish()),
+		wrapError("signed block", signed.Finish()),
+		wrapError("finality data", finality.Finish()),
+		wrapError("proposer policy", proposers.Finish()),
+		wrapError("finalizer policy", finalizers.Finish()),
 		checkParent(header),
 	); err != nil {
 		return block.Header{}, err

@@ -20,7 +20,7 @@ func SignedTransaction(w *protobuf.Writer, f protobuf.Field, data []byte, json A
 		w.Element(field.SignedTransaction_ContextFreeData, r.Bytes())
 	}
 	w.End(start)
-	return describe("signed transaction", r.Finish())
+	return wrapError("signed transaction", r.Finish())
 }
 
 // Transaction writes the transaction at the start of data as a SignedTransaction without signatures.
@@ -29,11 +29,11 @@ func Transaction(w *protobuf.Writer, f protobuf.Field, data []byte, json ActionJ
 	start := w.Begin(f)
 	transaction(w, field.SignedTransaction_Transaction, &r, json)
 	w.End(start)
-	return describe("transaction", r.Err())
+	return wrapError("transaction", r.Err())
 }
 
-// describe prefixes a non-nil error with the name of a structure.
-func describe(structure string, err error) error {
+// wrapError prefixes a non-nil error with the name of a structure.
+func wrapError(structure string, err error) error {
 	if err == nil {
 		return nil
 	}
