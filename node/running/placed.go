@@ -25,16 +25,16 @@ var (
 // placement returns a process's innermost unit or container. It ignores the one that we run in, which did not start
 // nodeos.
 func (p Proc) placement(pid int) Placed {
-	group := p.group(p.path(pid, "cgroup"))
+	group := p.cgroupPath(p.path(pid, "cgroup"))
 	at := parsePlacement(group)
-	if group != "" && at == parsePlacement(p.group(filepath.Join(string(p), "self", "cgroup"))) {
+	if group != "" && at == parsePlacement(p.cgroupPath(filepath.Join(string(p), "self", "cgroup"))) {
 		return Placed{}
 	}
 	return at
 }
 
-// group returns a process's control group path, from the unified hierarchy or systemd's own.
-func (p Proc) group(file string) (path string) {
+// cgroupPath returns a process's control group path, from the unified hierarchy or systemd's own.
+func (p Proc) cgroupPath(file string) (path string) {
 	b, _ := os.ReadFile(file)
 	for line := range strings.Lines(string(b)) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)

@@ -104,7 +104,7 @@ func ioPriority(pid int) string {
 
 // quotas reads the limits of a process's own control group, in the unified hierarchy.
 func (p Proc) quotas(pid int) map[string]string {
-	dir := filepath.Join(filepath.Dir(string(p)), "sys/fs/cgroup", p.group(p.path(pid, "cgroup")))
+	dir := filepath.Join(filepath.Dir(string(p)), "sys/fs/cgroup", p.cgroupPath(p.path(pid, "cgroup")))
 	all := map[string]string{}
 	for _, name := range []string{"cpu.max", "cpu.weight", "io.max", "memory.high", "memory.max", "memory.swap.max"} {
 		b, _ := os.ReadFile(filepath.Join(dir, name))

@@ -14,8 +14,8 @@ import (
 // Using returns the nodes that use a data directory, regardless of process name: processes that write chain files in
 // it, and nodes that were started with it. A manager's nodes are included and marked as Managed.
 //
-// A process that cannot be inspected has only its PID and DataDir set. The PID is <= 0 if the process has locked the
-// state from another PID namespace. On error, the list may be incomplete.
+// A process that cannot be inspected has only PID, DataDir and Managed set. The PID is <= 0 if the process has locked
+// the state from another PID namespace. On error, the list may be incomplete.
 func (p Proc) Using(dataDir string) ([]Node, error) {
 	pids, err := p.pids()
 	if err != nil {
