@@ -273,7 +273,7 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	if err := h.unpack(ctx, archive, size, staging, req, report); err != nil {
 		return s, err
 	}
-	dir, err := h.complete(ctx, staging, req, &s)
+	dir, err := h.verifyStaged(ctx, staging, req, &s)
 	if err != nil {
 		return s, err
 	}
@@ -365,9 +365,9 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 	return nil
 }
 
-// complete checks the unpacked files and records their origin. It returns the folder that will become the version's
+// verifyStaged checks the unpacked files and records their origin. It returns the folder that will become the version's
 // folder.
-func (h *Home) complete(ctx context.Context, staging string, req Request, s *Staged) (string, error) {
+func (h *Home) verifyStaged(ctx context.Context, staging string, req Request, s *Staged) (string, error) {
 	dir := staging
 	if _, err := os.Lstat(filepath.Join(staging, runName)); errors.Is(err, fs.ErrNotExist) {
 		entries, err := os.ReadDir(staging)
