@@ -153,8 +153,8 @@ func (w *Watcher) Complete() error {
 	case !w.probed, missing(v.PausedKnown, "paused"), missing(v.PeersKnown, "peers"),
 		missing(v.ScheduleKnown, "schedule"), missing(v.DB.Size > 0, "size"):
 		return errors.New("it has not answered all queries yet")
-	case len(w.cfg.Producers) > 0 && w.blocks.newest() < v.Head.Num:
-		return fmt.Errorf("only blocks up to %d have been read, the head is %d", w.blocks.newest(), v.Head.Num)
+	case len(w.cfg.Producers) > 0 && w.blocks.newestNum() < v.Head.Num:
+		return fmt.Errorf("only blocks up to %d have been read, the head is %d", w.blocks.newestNum(), v.Head.Num)
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func (w *Watcher) Status() Status {
 		Round: w.counted.round(&w.blocks, v, w.cfg.Producers, now), Unknown: []string{}, Alerts: w.alerts(v, now),
 	}
 	if v.Head.Num > 0 {
-		s.HeadAt = slotAt(v.Head.Slot)
+		s.HeadAt = formatSlotTime(v.Head.Slot)
 	}
 	if v.PeersKnown {
 		s.Peers = &v.Peers
@@ -182,7 +182,7 @@ func (w *Watcher) Status() Status {
 	if v.Savanna && v.Votes.Key != "" {
 		s.Finalizer = &Finalizer{Key: v.Votes.Key, Votes: w.silentSince.IsZero()}
 		if v.Votes.Own > 0 {
-			s.Finalizer.LastAt = slotAt(v.Votes.Own)
+			s.Finalizer.LastAt = formatSlotTime(v.Votes.Own)
 		}
 	}
 	if v.DB.Size > 0 {

@@ -23,7 +23,7 @@ func (b *blocks) add(next node.BlockInfo) {
 	byNumber := func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
 	i, _ := slices.BinarySearchFunc(b.list, next.Num, byNumber)
 	b.list = b.list[:i]
-	if b.newest()+1 != next.Num || next.Block().Slot > b.last()+lookbackBlocks {
+	if b.newestNum()+1 != next.Num || next.Block().Slot > b.lastSlot()+lookbackBlocks {
 		b.list = nil
 	}
 	b.list = append(b.list, next)
@@ -32,15 +32,15 @@ func (b *blocks) add(next node.BlockInfo) {
 	}
 }
 
-func (b *blocks) newest() uint32 {
+func (b *blocks) newestNum() uint32 {
 	if len(b.list) == 0 {
 		return 0
 	}
 	return b.list[len(b.list)-1].Num
 }
 
-// last returns the newest block's slot, or 0 if there is none.
-func (b *blocks) last() chain.Slot {
+// lastSlot returns the newest block's slot, or 0 if there is none.
+func (b *blocks) lastSlot() chain.Slot {
 	if len(b.list) == 0 {
 		return 0
 	}
@@ -49,11 +49,11 @@ func (b *blocks) last() chain.Slot {
 
 // covers reports whether all slots of a window are known.
 func (b *blocks) covers(first chain.Slot) bool {
-	return len(b.list) > 0 && b.list[0].Block().Slot <= first && b.last() >= first.WindowLast()
+	return len(b.list) > 0 && b.list[0].Block().Slot <= first && b.lastSlot() >= first.WindowLast()
 }
 
-// final returns the slot of the last irreversible block; 0 if that block has not been read.
-func (b *blocks) final(v *node.View) chain.Slot {
+// finalSlot returns the slot of the last irreversible block; 0 if that block has not been read.
+func (b *blocks) finalSlot(v *node.View) chain.Slot {
 	i := slices.IndexFunc(b.list, func(x node.BlockInfo) bool { return x.Num == v.LIB })
 	if i < 0 || v.LIBID != "" && b.list[i].Block().ID != v.LIBID {
 		return 0
@@ -68,7 +68,7 @@ func (b *blocks) marks(first chain.Slot) string {
 	if len(b.list) == 0 {
 		return string(marks)
 	}
-	from, to := b.list[0].Block().Slot, b.last()
+	from, to := b.list[0].Block().Slot, b.lastSlot()
 	for i := range marks {
 		if s := first + chain.Slot(i); s >= from && s <= to {
 			marks[i] = 'm'
@@ -111,7 +111,7 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 		resumed := (first + chain.WindowSlots - 1).WindowFirst()
 		own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) })
 		if ok && a.next != 0 && own < resumed {
-			gap := wire.Uncounted{Since: slotAt(own), Until: slotAt(resumed)}
+			gap := wire.Uncounted{Since: formatSlotTime(own), Until: formatSlotTime(resumed)}
 			a.gaps = append([]wire.Uncounted{gap}, a.gaps[:min(len(a.gaps), maxWindows-1)]...)
 		}
 		a.next = resumed
@@ -119,7 +119,7 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 	if a.open == nil {
 		a.open = map[chain.Slot]int{}
 	}
-	for ; a.next.WindowLast()+countDelaySlots < now && a.next.WindowLast() < b.last(); a.next += chain.WindowSlots {
+	for ; a.next.WindowLast()+countDelaySlots < now && a.next.WindowLast() < b.lastSlot(); a.next += chain.WindowSlots {
 		name := schedule[a.next.Owner(len(schedule))]
 		if !slices.Contains(ours, name) {
 			continue
@@ -129,7 +129,7 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 		a.windows = slices.Insert(a.windows, 0, w)
 		a.total.Due, a.total.Signed, a.total.Missed = a.total.Due+w.Due, a.total.Signed+w.Signed, a.total.Missed+w.Missed
 	}
-	a.recount(b, b.final(v))
+	a.recount(b, b.finalSlot(v))
 	a.windows = a.windows[:min(len(a.windows), maxWindows)]
 }
 
@@ -160,16 +160,16 @@ func (a *slotTally) recount(b *blocks, final chain.Slot) {
 // uncounted returns the periods that the totals omit, newest first.
 func (a *slotTally) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []wire.Uncounted {
 	if first, ok := a.next.Next(schedule, ours); ok && a.next != 0 && first+2*chain.WindowSlots < now {
-		return append([]wire.Uncounted{{Since: slotAt(first)}}, a.gaps...)
+		return append([]wire.Uncounted{{Since: formatSlotTime(first)}}, a.gaps...)
 	}
 	return a.gaps
 }
 
-func slotAt(s chain.Slot) string { return wire.FormatMillis(s.UnixMilli()) }
+func formatSlotTime(s chain.Slot) string { return wire.FormatMillis(s.UnixMilli()) }
 
 func window(producer string, first chain.Slot, marks string) wire.Window {
 	return wire.Window{
-		Producer: producer, First: first, FirstAt: slotAt(first), Due: chain.WindowSlots,
+		Producer: producer, First: first, FirstAt: formatSlotTime(first), Due: chain.WindowSlots,
 		Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"), Slots: marks,
 	}
 }
@@ -180,7 +180,7 @@ func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time)
 	mine := func(name string) bool { return slices.Contains(ours, name) }
 	r := wire.Round{
 		Version: v.Schedule.Version, Schedule: append([]string{}, schedule...),
-		Window: slot.Window(), WindowFirst: slot.WindowFirst(), WindowFirstAt: slotAt(slot.WindowFirst()),
+		Window: slot.Window(), WindowFirst: slot.WindowFirst(), WindowFirstAt: formatSlotTime(slot.WindowFirst()),
 		Producers: []wire.ProducerRound{}, Windows: append([]wire.Window{}, a.windows...),
 		Due: a.total.Due, Signed: a.total.Signed, Missed: a.total.Missed, Uncounted: a.uncounted(schedule, mine, slot),
 	}

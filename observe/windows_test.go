@@ -34,10 +34,10 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 		t.Errorf("after the switch: %+v, counters %+v", r, a.counters)
 	}
 	r = a.round(&b, v, ours, time.UnixMilli(chain.Slot(1290).UnixMilli()))
-	if !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: slotAt(1236)}}) {
+	if !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: formatSlotTime(1236)}}) {
 		t.Errorf("without new blocks: %+v", r.Uncounted)
 	}
-	if r := receive(500, 1800, 1801); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: slotAt(1236), Until: slotAt(1800)}}) {
+	if r := receive(500, 1800, 1801); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: formatSlotTime(1236), Until: formatSlotTime(1800)}}) {
 		t.Errorf("after blocks that were not read: %+v", r.Uncounted)
 	}
 }
