@@ -48,13 +48,13 @@ func (s *Server) refreshGate() <-chan struct{} {
 
 // setClosed closes the gate with a reason, or opens it with "".
 func (s *Server) setClosed(why string) {
-	was := s.closed.Load()
+	was := s.closedReason.Load()
 	switch {
 	case why == "" && was != nil:
-		s.closed.Store(nil)
+		s.closedReason.Store(nil)
 		s.cfg.Log.Info("public API open")
 	case why != "" && (was == nil || *was != why):
-		s.closed.Store(&why)
+		s.closedReason.Store(&why)
 		if was == nil {
 			s.cfg.Log.Info("public API closed", "reason", why)
 		}
@@ -64,7 +64,7 @@ func (s *Server) setClosed(why string) {
 // Closed returns why the local node is not serving public requests, or "" if it is. When the node is being stopped,
 // Closed reports it before the node is signaled.
 func (s *Server) Closed() string {
-	if why := s.closed.Load(); why != nil {
+	if why := s.closedReason.Load(); why != nil {
 		return *why
 	}
 	if !s.cfg.Running() {

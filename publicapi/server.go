@@ -124,12 +124,12 @@ type rules struct {
 
 // Server serves the public API.
 type Server struct {
-	cfg         Config
-	closed      atomic.Pointer[string] // why the node is not ready; nil if it is
-	rules       atomic.Pointer[rules]
-	relay       *relay
-	connections connections
-	largeBodies chan struct{} // semaphore
+	cfg          Config
+	closedReason atomic.Pointer[string] // why the node is not ready; nil if it is
+	rules        atomic.Pointer[rules]
+	relay        *relay
+	connections  connections
+	largeBodies  chan struct{} // semaphore
 
 	cache   cache
 	flights singleflight.Group
@@ -156,7 +156,7 @@ func New(cfg Config) *Server {
 	for _, outcome := range outcomes {
 		s.outcomes.Add(outcome, 0)
 	}
-	s.closed.Store(new(notSynced))
+	s.closedReason.Store(new(notSynced))
 	s.configure(cfg.Settings())
 	s.relay = newRelay(s)
 	return s
