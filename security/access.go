@@ -104,9 +104,9 @@ func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	who := accounts{trusted: []uint32{0, s.Uid, uint32(os.Geteuid())}}
 	acl := make([]byte, 4096)
 	if n, err := unix.Getxattr(file, "system.posix_acl_access", acl); err == nil {
-		return who.inACL(acl[:n], permission, s.Gid) // with an ACL, the mode's group bits are only a mask
+		return who.aclGrantsUntrusted(acl[:n], permission, s.Gid) // with an ACL, the mode's group bits are only a mask
 	}
-	return who.inGroup(s.Gid)
+	return who.groupHasUntrusted(s.Gid)
 }
 
 func ownerOf(info fs.FileInfo) uint32 {
@@ -128,10 +128,10 @@ type accounts struct {
 	passwd, group []byte // contents of /etc/passwd and /etc/group, read on first use
 }
 
-// inGroup reports whether a group has an untrusted member. A user's private group, typical of files created with umask
-// 002, has no other members. root's group is trusted: it contains administrators and, on some distributions, non-login
-// accounts.
-func (a *accounts) inGroup(gid uint32) bool {
+// groupHasUntrusted reports whether a group has an untrusted member. A user's private group, typical of files created
+// with umask 002, has no other members. root's group is trusted: it contains administrators and, on some distributions,
+// non-login accounts.
+func (a *accounts) groupHasUntrusted(gid uint32) bool {
 	if gid == 0 {
 		return false
 	}
@@ -169,9 +169,9 @@ const (
 	aclMask        = 0x10
 )
 
-// inACL reports whether a POSIX ACL grants a permission to an untrusted user. An ACL is a version (4 bytes) followed by
-// entries of a tag (2 bytes), permissions (2 bytes) and an ID (4 bytes).
-func (a *accounts) inACL(acl []byte, permission uint16, owningGroup uint32) bool {
+// aclGrantsUntrusted reports whether a POSIX ACL grants a permission to an untrusted user. An ACL is a version (4
+// bytes) followed by entries of a tag (2 bytes), permissions (2 bytes) and an ID (4 bytes).
+func (a *accounts) aclGrantsUntrusted(acl []byte, permission uint16, owningGroup uint32) bool {
 	type entry struct {
 		tag, perm uint16
 		id        uint32
@@ -193,9 +193,9 @@ func (a *accounts) inACL(acl []byte, permission uint16, owningGroup uint32) bool
 		case aclUser:
 			return !slices.Contains(a.trusted, e.id)
 		case aclOwningGroup:
-			return a.inGroup(owningGroup)
+			return a.groupHasUntrusted(owningGroup)
 		case aclGroup:
-			return a.inGroup(e.id)
+			return a.groupHasUntrusted(e.id)
 		}
 		return false
 	})

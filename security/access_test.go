@@ -104,7 +104,7 @@ func TestGroups(t *testing.T) {
 		group:   []byte("root:x:0:\nroundtable:x:998:\nalice:x:1000:\nops:x:1001:roundtable,alice\nstaff:x:50:\nself:x:51:roundtable\ndirectory:x:52:bob\n"),
 	}
 	for gid, want := range map[uint32]bool{0: false, 998: false, 1000: true, 1001: true, 50: false, 51: false, 52: true, 65532: false} {
-		if got := who.inGroup(gid); got != want {
+		if got := who.groupHasUntrusted(gid); got != want {
 			t.Errorf("group %d: %v", gid, got)
 		}
 	}
@@ -130,7 +130,7 @@ func TestGroups(t *testing.T) {
 		"for a group without members": {acl([3]uint32{aclGroup, 6, 50}, [3]uint32{aclMask, 7, none}), false},
 		"of no length":                {nil, false},
 	} {
-		if got := who.inACL(tc.acl, mayWrite, 1000); got != tc.want {
+		if got := who.aclGrantsUntrusted(tc.acl, mayWrite, 1000); got != tc.want {
 			t.Errorf("an ACL %s: %v", name, got)
 		}
 	}

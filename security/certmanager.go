@@ -81,7 +81,7 @@ func Open(cfg Config) (*CertManager, error) {
 
 // Server returns the TLS configuration for incoming streams. The client must present a certificate from the cluster's
 // CA.
-func (k *CertManager) Server() *tls.Config { return k.server(true, k.count) }
+func (k *CertManager) Server() *tls.Config { return k.server(true, k.countRefusal) }
 
 // API is like Server, but a client certificate is optional, because the API also accepts tokens. If one is presented,
 // it must be from the cluster's CA, and Peer returns its member's ID. refused is called for each refused handshake.

@@ -44,7 +44,7 @@ func (k *CertManager) admit(s tls.ConnectionState, certRequired bool, refused fu
 	return err
 }
 
-func (k *CertManager) count(reason string) {
+func (k *CertManager) countRefusal(reason string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.refused[reason]++
