@@ -58,7 +58,7 @@ var _ = register(
 	},
 	mutant{
 		name: "attach: a ready side is called producing", guard: goalSeen, file: "attach/proof.go",
-		edits: []string{"if s.signed > p.after {", "if s.missing == \"\" {"},
+		edits: []string{"if s.signed > p.after {", "if s.notReadyReason == \"\" {"},
 		pkg:   "attach", by: []string{"TestAttachRollsBack", "TestFarWindow"},
 		world: "attach reports success although the gate refuses every block",
 	},

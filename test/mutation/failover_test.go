@@ -71,7 +71,7 @@ var _ = register(
 		"c.delays.add(s, c.due, at, health.ReservePause)", "", "TestAStandbyMeasuresItsPauses",
 		"a busy host begins each lease without a reserve, and loses it again"),
 	inControl(detector, "leader: grants at the time of the last slot", "lease.go",
-		"(in.now < l.Last || in.awaited)", "in.now < l.Last", "TestAFailover",
+		"(in.now < l.Last || in.mayExtend)", "in.now < l.Last", "TestAFailover",
 		"each grant races with a healthy holder's extension"),
 	inControl(detector, "leader: grants right after a late extension", "lease_overdue.go",
 		" && in.at.Sub(changed) >= grantDelay", "", "TestOverdue",

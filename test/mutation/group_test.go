@@ -87,7 +87,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: takes the holder's word for the silence", guard: holderElects, file: "cluster/election_plan.go",
-		edits: []string{"(e.unheard || m.HungAt > 0 &&", "(m.HungAt == 0 ||"},
+		edits: []string{"(e.leaderSilent || m.HungAt > 0 &&", "(m.HungAt == 0 ||"},
 		pkg:   "cluster", by: []string{"TestJudge", "TestVirtualHolderSparesTheLeader"},
 		world: "a holder that was frozen deposes a healthy leader",
 	},
@@ -111,13 +111,13 @@ var _ = register(
 	},
 	mutant{
 		name: "election: a member whose disk hangs stands", guard: holderElects, file: "cluster/election.go",
-		edits: []string{"hangs: c.disk.pendingFor() >= c.disk.limit", "hangs: false"},
+		edits: []string{"diskHung: c.disk.pendingFor() >= c.disk.limit", "diskHung: false"},
 		pkg:   "cluster", by: []string{"TestVirtualElectionDespite"},
 		world: "the candidate cannot store its term, and nobody is elected in time",
 	},
 	mutant{
 		name: "election: an idle disk counts as working", guard: holderElects, file: "cluster/election_plan.go",
-		edits: []string{" || m.HungAt > 0 && !e.proven", ""},
+		edits: []string{" || m.HungAt > 0 && !e.diskWorks", ""},
 		pkg:   "cluster", by: []string{"TestJudge"},
 		world: "a stall of all disks ends with an election, which costs one more slot",
 	},

@@ -45,7 +45,7 @@ var _ = register(
 	},
 	mutant{
 		name: "history: a failover loses its end", guard: incidentsStay, file: "fsm/retention.go",
-		edits: []string{"\t\tr.keepPresence(i, r.details[i].Lost)\n", ""},
+		edits: []string{"\t\tr.keepLossAndReturn(i, r.details[i].Lost)\n", ""},
 		pkg:   "fsm", by: []string{"TestFloodsEvictNoIncident"},
 		world: "the incident no longer says that the lost member came back",
 	},

@@ -125,7 +125,7 @@ var _ = register(
 	},
 	mutant{
 		name: "job: a second outage forgets the first", guard: jobOutage, file: "fsm/job_doubt.go",
-		edits: []string{"earliestOpenLoss(before, id, lost.Since)", `earliestOpenLoss(before, "", lost.Since)`},
+		edits: []string{"earliestGapStart(before, id, lost.Since)", `earliestGapStart(before, "", lost.Since)`},
 		pkg:   "fsm", by: []string{"TestASecondOutageWidensOnlyAnOpenMark"},
 		world: "as above, when the restored hosts reboot once more",
 	},

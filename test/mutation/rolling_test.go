@@ -28,7 +28,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "member: stops its node for a step that is over", guard: neverHolder, file: "cluster/control/operations/step_runner.go",
-		edits: []string{"case !j.at(o) || part.Member != c.id:", "case false && part.Member != c.id:"},
+		edits: []string{"case !j.isCurrentStepOf(o) || part.Member != c.id:", "case false && part.Member != c.id:"},
 		pkg:   "cluster/control/operations", by: []string{"TestNoNodeIsStoppedForAStepThatIsOver"},
 		world: "a member that was frozen stops its node for an operation that has ended meanwhile, beside the next one",
 	},
