@@ -64,7 +64,7 @@ type ReportAttempt struct {
 	Text     string `json:"text,omitempty"`
 	End      Ending `json:"end,omitempty"`
 
-	Block uint32 `json:"block,omitempty"` // with EndFinal: the irreversible block with the transaction
+	Block uint32 `json:"block,omitempty"` // with an action's EndFinal: the irreversible block that has it
 	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
 	BlockTime int64 `json:"block_time,omitempty"`
 	// Works is set with EndLater if the chain or the program itself asked for the retry. That shows the job works, and

@@ -92,7 +92,7 @@ type NodeView struct {
 // Votes shows how our finalizer and the others vote, according to the node's chain.
 type Votes struct {
 	Key, Next   string     // active public BLS key of our finalizer, and a pending one; "" for none
-	Own, Others chain.Slot // slot of the newest vote by our finalizer, and by any other; 0: none seen
+	Own, Others chain.Slot // slot of the newest block voted for by our finalizer, and by any other; 0: none seen
 	HasOthers   bool       // there are other finalizers
 }
 
