@@ -12,7 +12,7 @@ const (
 )
 
 // MinReady returns how long an updated node must run before the last remaining node is updated too. stateSize is the
-// size of the chain state in bytes; 0 if unknown.
+// number of bytes in use in the chain state; 0 if unknown.
 func (c *Config) MinReady(stateSize uint64) time.Duration {
 	given := c.Upgrade.MinReady.D()
 	if c.set["upgrade.min_ready"] || given != minReadyLarge || stateSize == 0 || stateSize >= largeStateSize {
