@@ -12,8 +12,8 @@ type Epoch struct {
 	GrantedAt   time.Time // zero if the epoch is known only from a snapshot
 }
 
-// Overlapping lists the index pairs of overlapping epochs, in which two managers could have signed the same slot. There
-// must be none. An epoch whose last slot precedes its first is empty.
+// Overlapping lists the index pairs of overlapping epochs, in which two manager processes could have signed the same
+// slot. There must be none. An epoch whose last slot precedes its first is empty.
 func Overlapping(epochs []Epoch) (pairs [][2]int) {
 	for i, a := range epochs {
 		for j := i + 1; j < len(epochs); j++ {
