@@ -47,7 +47,7 @@ type Result struct {
 // index. Every snapshot must equal the result of the entries before it. Any difference is an error, except in the
 // wording of a refusal.
 //
-// Entries missing from a majority of the folders are skipped, since no member can have applied them. All managers must
+// Entries not held by a majority of the folders are skipped, since no member can have applied them. All managers must
 // have stopped. Logs deliberately shares the rules (fsm) with the product: it shows that the members agree, not that
 // the rules are right. The drill's checker verifies the outcome independently.
 func Logs(dirs []string) (Result, error) {
