@@ -28,7 +28,7 @@ type Plan struct {
 	Length    time.Duration // duration of every fault; 0 for random
 	Longest   time.Duration // caps the random length; 0 for no cap
 	Baselines bool          // also run the scenario on the conventional setups
-	InWindow  bool          // with several producers, act during our windows instead of between them
+	InWindow  bool          // with several producers, act during our windows; otherwise faults occur between them
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }

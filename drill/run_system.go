@@ -80,7 +80,7 @@ func (roundtableSystem) currentView(ctx context.Context, s *Sandbox) (View, erro
 	return v, nil
 }
 
-// settled checks each member's view of all the others, because a view may predate a member's restart.
+// settled checks each member's view of all members, because a view may predate a member's restart.
 func (roundtableSystem) settled(ctx context.Context, s *Sandbox) error {
 	if s.outside != nil && !slices.Contains(s.Members, s.outside.Member) {
 		return s.checkOutsideProduces(ctx)

@@ -231,7 +231,7 @@ func FreePort() (int, error) { return freePort() }
 // Settle waits until every member is fit, one of them holds the lease, and its blocks arrive.
 func (s *Sandbox) Settle(ctx context.Context) error { return (&drill{Sandbox: s}).settle(ctx) }
 
-// Check looks for missed and double-signed slots from first to last.
+// Check runs the checker on the slots from first to last.
 func (s *Sandbox) Check(ctx context.Context, first, last uint64) (Report, error) {
 	var r Report
 	err := (&drill{Sandbox: s}).check(ctx, &r, first, last, nil)
