@@ -33,11 +33,11 @@ type releaseInput struct {
 	node             NodeView
 	now              chain.Slot
 	owner            func(chain.Slot) (string, bool) // producer of a slot; false if unknown
-	resumed          chain.Slot                      // first slot of this epoch in which the node was unpaused, or 0
+	resumed          chain.Slot                      // slot of this epoch in which the node was first seen unpaused, or 0
 	clockOffset      time.Duration                   // persistent clock offset from the median; 0: none
 	cutOff           string                          // why the node is cut off; "" unless another member is fit
 	inTransfer       bool                            // a handoff closed the gate and its transfer is in progress
-	pauseReason      string                          // why nodeos stays paused despite the lease; "" if it is not paused
+	pauseReason      string                          // why nodeos stays paused despite the lease; "" if it does not
 	finalizingMember string                          // a member whose node has newer final blocks; "" for none
 	at               time.Time
 	logLag           time.Duration // how long an extension has been known but not applied here

@@ -38,8 +38,9 @@ const (
 //
 // Members that gave up the lease recently come last, the most recent at the very end. Otherwise a member with an
 // unresponsive signer, which looks fit to the others, would keep getting the lease back. Just before them come members
-// whose node may soon run out of space, or is due for a backup or restore (neither can run on the holder). While the
-// holder's new version or configuration is unproven, members without that change are preferred over all others.
+// whose node may soon run out of space, or is about to be stopped for a backup or restore (neither can run on the
+// holder). While the holder's new version or configuration is unproven, members without that change are preferred over
+// all others.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
