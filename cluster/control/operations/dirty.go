@@ -104,7 +104,7 @@ type nodeLogs struct {
 // noBackup is the only reason returned by planDirty that does not resolve itself with time.
 const noBackup = "there is no backup of this chain to restore from"
 
-// raiseOnce raises an alarm that the node will not be restored, unless it has already raised the same one.
+// raiseOnce raises an alarm that the node cannot be restored now, unless it has already raised the same one.
 func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint string) error {
 	text := fmt.Sprintf("the node's database is dirty (%s), and %s: %s", reason, why, hint)
 	if c.alarm == text {
