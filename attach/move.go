@@ -29,7 +29,7 @@ type move struct {
 	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
 	oldSigns          bool // the old node signs blocks when it runs, so the move affects production
-	yielded           bool // the cluster confirmed that it gave up the lease; no holder was seen since
+	yielded           bool // the cluster confirmed a yield; no holder was seen or takeover requested since
 	oldWorking        bool // the old node was confirmed working and has not been stopped since
 	switchBegun       bool // the switch has begun, so aborting may leave neither side signing
 	mustYieldNow      bool // the cluster must give up its lease without waiting for a gap between windows

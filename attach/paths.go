@@ -19,7 +19,7 @@ import (
 type dataLayout struct {
 	writes  []string          // folders
 	renames [][2]string       // pairs of folders that nodeos moves files between
-	moved   map[string]string // option name to host path, where the configured path is invalid on the host
+	moved   map[string]string // option name to host path, if the configured path does not lead there on the host
 }
 
 // dirsOf returns a node's folders as its process sees them.

@@ -61,7 +61,7 @@ type Plan struct {
 
 	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
 	record         *Record
-	service        map[string]string // the unit's files, by path relative to /etc; nil without systemd
+	service        map[string]string // unit files by path relative to /etc; nil unless systemd runs the manager
 	unit           service           // the service that those files define
 
 	groups     []int // the old node's supplementary groups
@@ -345,8 +345,8 @@ func parseSwitch(value string, fallback bool) bool {
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
-// recheck rejects a plan if the old node has changed. The prompt and the wait for a gap between our windows can take
-// arbitrarily long, and a manual failover may happen in the meantime.
+// recheck rejects a plan if the old node or its schedule entries have changed. The prompt and the wait for a gap
+// between our windows can take arbitrarily long, and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
 	stale := func(change string) error {
 		return &Problem{change + " since the plan was made", "run the command again for a new plan"}
