@@ -139,8 +139,8 @@ func (in fireInput) backupToVerify() string {
 	return ""
 }
 
-// nextToVerify returns the next backup of a kind to verify: the newest unverified one, or else the least recently
-// verified.
+// nextToVerify returns the next backup of a kind to verify: the newest one that lacks the verification t asks for, or
+// else the least recently verified.
 func nextToVerify(s *fsm.State, t fsm.Task, kind string) string {
 	best := fsm.Backup{}
 	verified := func(b fsm.Backup) int64 {

@@ -22,7 +22,8 @@ type planInput struct {
 	requested bool // op is an operator's request that is not in the log yet
 }
 
-// decision is the next action. Exactly one of turn, handoff, giveUp, crash, verdict, cancel, finish and wait is set.
+// decision is the next action. Exactly one of advance, handoff, giveUp, crash, failTrial, cancel, finish and wait is
+// set.
 type decision struct {
 	advance         *fsm.TurnOperation
 	handoff         string               // the member to hand production to

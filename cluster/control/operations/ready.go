@@ -13,7 +13,7 @@ import (
 
 // notReady returns a decision to wait while the next node cannot be stopped. culprit is the member with the problem. If
 // it was already changed and has since become unfit, it is rolled back after the deadline. If its node needs a restore,
-// the operation fails immediately, since the restore would have to wait for the operation to end.
+// the deadline is skipped, since the restore would have to wait for the operation to end.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planDeadline(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {

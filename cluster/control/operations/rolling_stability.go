@@ -38,8 +38,8 @@ func (p *rollPlan) crashOf(id string) string {
 }
 
 // earlierFailureReason returns why a rollout must stop because an earlier one failed, or "". Either its overlay
-// (cluster-wide config.ini lines) has been discarded, or the rollout is automatic and another member's configuration
-// was rejected, so this rollout's files may contain the same mistake.
+// (cluster-wide config.ini lines) has been discarded, or the rollout is automatic and the configuration of a member
+// outside it was rejected, so this rollout's files may contain the same mistake.
 func (p *rollPlan) earlierFailureReason() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -74,8 +74,8 @@ func (p *rollPlan) awaitedRevert() string {
 	return ""
 }
 
-// revertFailed reports whether a member was restarted after its last rollout, and the latest restart failed. Its
-// previous configuration may be lost, which must not fail every later upgrade.
+// revertFailed reports whether a member was restarted after its last rollout, and the latest restart did not
+// succeed. Its previous configuration may be lost, which must not fail every later upgrade.
 func revertFailed(s *fsm.State, id string) bool {
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {
