@@ -46,7 +46,7 @@ type Settings struct {
 	Changes  []string // descriptions of the changes, without secrets
 
 	dropped   []string // what is not carried over, without secrets
-	keosdKeys []string // the public keys of the signing keys held by keosd
+	keosdKeys []string // the public keys that the old node signs with through keosd
 	reads     []string // files that the node must be able to read
 	sockets   []string // sockets that the node creates
 }
