@@ -109,7 +109,7 @@ type Source struct {
 	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
 	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
-	Fresh  bool     // no earlier run of this backup finished, so an existing manifest is rejected
+	Fresh  bool     // no earlier run of this backup got past the last file, so an existing manifest is rejected
 	Ahead  bool     // a preliminary run on a live node: store only whole segments of append-only and immutable files
 
 	// ReadBack verifies uploaded packs while later ones are still uploading, so that Repository.Readback can skip them.
