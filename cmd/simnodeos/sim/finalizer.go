@@ -17,8 +17,8 @@ import (
 
 // safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As in a real nodeos, it is created
 // at the first vote, is overwritten in place at each later vote, and keeps the records of the node's former keys.
-// The voting logic does not read it. With --sim-finalizer, every block gets a vote. Tests check that backups and
-// restores leave the file alone.
+// The voting logic does not read it. With --sim-finalizer, every block gets a vote. Tests use the file to check
+// that no backup includes it and no restore touches it.
 type safetyFile struct {
 	path    string
 	ownKeys []string

@@ -103,7 +103,7 @@ func (n *Node) prepareFolders() error {
 	return salvageBlocks(f, o.strides(), f.blocks+"-"+formatTime(n.clock.now()))
 }
 
-// hasFirstBlock reports whether the block log or one of its split files begins at block 1.
+// hasFirstBlock reports whether the block log or one of its split files began at block 1, even if pruned since.
 func (f folders) hasFirstBlock() bool {
 	if strides, _ := filepath.Glob(filepath.Join(f.retained, "blocks-1-*.log")); len(strides) > 0 {
 		return true

@@ -75,6 +75,7 @@ func (l productionLog) returned(num uint32, produced bool) {
 	l.debug(siteTimer, "Producing Block #%d returned: %t", num, produced)
 }
 
+// failed writes the FAILED and ABORT lines.
 func (l productionLog) failed(err error) {
 	var exception *chainError
 	if !errors.As(err, &exception) {

@@ -150,7 +150,7 @@ func parseAuthority(list string) (auth authority, err error) {
 	return auth, nil
 }
 
-// authAt returns a producer's authority in a slot. Keys in the schedule change for that slot override the initial ones.
+// authAt returns a producer's authority in a slot. Keys in the schedule change then in force override the initial ones.
 func (s *schedule) authAt(slot uint32, name string) authority {
 	_, version := s.at(slot)
 	s.mu.Lock()

@@ -17,8 +17,8 @@ import (
 )
 
 // stateFile is state/shared_memory.bin: a sparse file whose data each block changes in place. Its dirty byte is set
-// while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (A real
-// nodeos takes its POSIX lock only after checking the flag.)
+// while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (Like a real
+// nodeos, the stand-in takes a POSIX lock, but only after checking the flag.)
 //
 // The data is stored in runs of 64 KiB with holes between them. A clean shutdown writes their checksum and the head's
 // id, and each startup verifies both. A corrupt page causes a silent SIGSEGV, as in nodeos, and a mismatch with
