@@ -29,7 +29,8 @@ const (
 	maxObject = 32 << 20 // bytes; each object is read into memory whole
 )
 
-// Run reads a job from in, runs it until it finishes or ctx is canceled, and writes its progress and any error to out.
+// Run reads a job from in, runs it until it finishes or ctx is canceled, and writes its progress, results and any
+// error to out.
 func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	w := &worker{out: json.NewEncoder(out)}
 	err := w.run(ctx, in)
