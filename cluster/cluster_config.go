@@ -17,7 +17,7 @@ import (
 type Config struct {
 	ID  string // this member's id, never reused for another member
 	Dir string // raft's folder: log, snapshots, disk test file. May be empty only if Stores is set
-	// Incarnation identifies this process. A member that lost its log has caught up once its record in the replicated
+	// Incarnation identifies this process. A member without a log has caught up once its record in the replicated
 	// state shows this incarnation (membership_lost_log.go).
 	Incarnation string
 	API         string // URL of this manager's API, spread by gossip

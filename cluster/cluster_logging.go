@@ -14,9 +14,9 @@ import (
 	"roundtable/logkey"
 )
 
-// raftLogger passes raft's log lines to slog. Its info lines are logged as debug. Warnings are logged as info, each
-// at most once a minute, or as debug if they concern port probes. This package logs the important changes itself:
-// leadership, membership, managers found and lost, and a stalled disk.
+// raftLogger passes raft's log lines to slog. For both raft and memberlist, info lines are logged as debug. Warnings
+// are logged as info, each at most once a minute, or as debug if they concern port probes. This package logs the
+// important changes itself: leadership, membership, managers found and lost, and a stalled disk.
 func raftLogger(l *slog.Logger) hclog.Logger {
 	h := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	h.RegisterSink(&slogSink{log: l})
