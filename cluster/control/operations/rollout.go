@@ -77,7 +77,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 
 // planRollout returns the configurations to roll out automatically, by member: each live member's pending one
 // ("offer"), unless it has failed on that member. It returns none during another operation or cluster maintenance. It
-// skips a configuration whose rollout an operator canceled, and postpones one whose rollout failed without affecting a
+// skips a configuration whose rollout an operator canceled, and postpones one whose rollout failed without harming a
 // node. It also returns none while a failed configuration is still on any member's disk, because the same mistake may
 // reach the other members a minute later, for example through a ConfigMap.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {

@@ -48,7 +48,7 @@ type progress struct {
 	cause   fsm.Cause
 	ended   bool
 	fault   string
-	summary string      // the fault without any hint or node output
+	summary string      // the fault without its hint and node output; "" if it has neither
 	stored  *fsm.Stored // what the backup contains; set after its last step
 	damaged bool        // the fault is that the backup is damaged
 
