@@ -9,7 +9,7 @@ import (
 
 // nodeos pauses itself when it has seen no finalizer vote for a while (6 s by default). There are two cases. If the
 // votes of all other finalizers are missing, the pause is justified: this node may be cut off, and its blocks would be
-// lost. If only our own finalizer's votes are missing, the member with the active key is simply down. This file
+// lost. If only our own finalizer's votes are missing, the member with the active key is simply unavailable. This file
 // prevents or ends the second kind of pause, never the first. The same "resume" ends both, so it is sent only while
 // others are known to vote.
 
