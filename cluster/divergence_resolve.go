@@ -59,7 +59,7 @@ func (c *Cluster) hasWon(r rival) bool {
 }
 
 // concede records in the rival's log that this member's history is being abandoned, and marks our log to be set aside.
-// Meanwhile this member acknowledges no entries, so two histories cannot both concede.
+// Meanwhile this member neither appends nor acknowledges entries, so two histories cannot both concede.
 func (c *Cluster) concede(r rival) (err error) {
 	c.rivals.conceding.Store(true)
 	defer func() { c.rivals.conceding.Store(err == nil) }()
