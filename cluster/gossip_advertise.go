@@ -126,7 +126,7 @@ func Advertised(bind, advertise string) (ip, note string, err error) {
 	return ip, note, err
 }
 
-// resolveOwnAddress returns the result of hosts.advertised; ip is "" if no address is configured.
+// resolveOwnAddress returns the result of hostResolver.advertised; ip is "" if no address is configured.
 func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, note string, err error) {
 	if g.cfg.GossipAdvertise == "" {
 		return "", 0, "", nil

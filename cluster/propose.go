@@ -171,7 +171,8 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
-	if _, ok := e.Command.(fsm.FenceHistory); ok { // use our clock: e.At limits how long signing is blocked
+	// Use our clock: e.At limits how long signing is blocked, and nobody has checked the proposer's clock.
+	if _, ok := e.Command.(fsm.FenceHistory); ok {
 		e.At = c.cfg.Now().UnixMilli()
 	}
 	data, err := fsm.Encode(e)
