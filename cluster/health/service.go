@@ -1,6 +1,6 @@
 package health
 
-// Service says whether a relay is serving peers and clients.
+// Service says whether a member of a cluster without a producer is serving peers and clients.
 type Service string
 
 // The values of Service.
