@@ -112,7 +112,7 @@ func (k *recentBlocks) has(b chain.Block) bool {
 }
 
 // ownerOf returns a function that finds the producer of a slot. For old slots it uses the node's schedule, as searching
-// nearby blocks is too slow. Such slots are counted only if the chain has halted, so that schedule still applies.
+// nearby blocks is too slow. Such slots are counted only after a chain halt, so that schedule still applies.
 func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
 	return func(slot chain.Slot) (string, bool) {
 		if slot+keptSlots < now {

@@ -138,7 +138,7 @@ type Record struct {
 type GateView struct {
 	Permitted uint64     // epoch that may sign; 0 for none
 	Closed    uint64     // highest permanently closed epoch
-	Started   chain.Slot // slot of the newest block that the node began to build
+	Started   chain.Slot // slot of our newest block that the node began to build
 	Signed    Record     // the most recent Record
 	Given     chain.Slot // newest slot for which a signature was issued
 	Wanted    chain.Slot // newest slot whose request had to wait for an extension [L4]

@@ -126,7 +126,7 @@ type Manager struct {
 	reported         reportedBlocks
 	seenBlocks       recentBlocks
 	tally            tally
-	mismatchedBlock  atomic.Pointer[seenBlock] // our newest block on the chain that differs from the one signed here
+	mismatchedBlock  atomic.Pointer[seenBlock] // our newest block that this cluster did not sign, or signed differently
 	started          chain.Slot
 	incidents        incidents
 }

@@ -30,8 +30,8 @@ var (
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is down, the holder
 // activates the key of a live member, preferably its own. No transaction is sent while the active key is voting, so
-// production can move as often as needed. A member that stops intentionally activates another member's key itself
-// (finalizer_planned_stop.go).
+// production can move as often as needed. A member that stops intentionally activates another member's key itself if it
+// can (finalizer_planned_stop.go).
 const (
 	downMemberTimeout  = 10 * time.Second // for a member that vanished without notice; about as long as a restart
 	silentVoterTimeout = time.Minute      // for a member that looks healthy although its votes are not counted
@@ -136,7 +136,7 @@ type finalizerController struct {
 	tries   int       // consecutive attempts after which our finalizer still did not vote
 	next    time.Time // earliest time of the next attempt
 	sent    string    // the key of the last attempt, until it becomes active
-	failed  []string  // keys activated since our last vote that did not vote
+	failed  []string  // keys that have been active since our last vote but did not vote
 	repairs int       // finalizerSetup.repairs at the last attempt
 
 	key, owner string // the active key and its member, kept after that member is removed
