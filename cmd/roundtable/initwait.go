@@ -22,7 +22,7 @@ import (
 // How long init --start waits.
 const (
 	syncTimeout              = 2 * time.Minute  // for a member that shows no progress
-	failureTimeout           = time.Minute      // for a failed node, which is retried within 30 s
+	failureTimeout           = time.Minute      // for a failed node; one that failed before this run retries within 30 s
 	probableMisconfigTimeout = 20 * time.Second // for a probable misconfiguration, such as peers on another chain
 	definiteMisconfigTimeout = 2 * time.Second  // for a misconfiguration that waiting will not fix
 	adviceDelay              = 10 * time.Second // time without progress before a likely cause is shown
