@@ -64,8 +64,8 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies warns if too few members have the CA key. It cannot see other copies. Keeping the key offline is a
-// valid choice, so this check never affects the exit code.
+// checkCAKeyCopies reports Missing if too few members have the CA key. It cannot see other copies. Keeping the key
+// offline is a valid choice, so this check never affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
 	switch l, last := e.checkFor("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
