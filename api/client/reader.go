@@ -6,7 +6,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// Readers returns the state of every reader member. An unresponsive reader has the state wire.ReaderUnknown.
+// Readers returns the state of every reader, sorted by member. An unresponsive reader has the state wire.ReaderUnknown.
 func (c *Client) Readers(ctx context.Context, opts ...Option) ([]wire.Reader, error) {
 	return get[[]wire.Reader](ctx, c, "/cluster/readers", opts)
 }
