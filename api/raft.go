@@ -22,7 +22,7 @@ func (s *Server) getRaft(r *Request) (Response, error) {
 		return Response{}, badInput("such as ?all=true", "all must be true or false, not %q", all)
 	}
 	state, own := s.state(), s.cfg.Cluster.Raft()
-	// After a restart, the state may list no members until a leader is elected, but raft's peers are always known.
+	// After a restart, the state may list no members until there is a leader. Raft's peers are known without one.
 	ids := append(state.MemberIDs(), s.cfg.Self)
 	for _, p := range own.Peers {
 		ids = append(ids, p.ID)
