@@ -59,8 +59,8 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	return true, ""
 }
 
-// lostToNeighbors reports whether a producer's latest window missed slots only at its start or end. Adjacent producers
-// routinely cause such losses.
+// lostToNeighbors reports whether a producer's latest window missed slots at its start or end, as adjacent producers
+// routinely cause. The losses must be within normal limits, and the cluster must have had no known fault of its own.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {
