@@ -67,7 +67,7 @@ type BackupSet struct {
 // BackupRequest is the body of POST /cluster/backup. It documents the fields shared by the request types below.
 type BackupRequest struct {
 	Kind       string `json:"kind"`                 // data, snapshot
-	Member     string `json:"member,omitempty"`     // default: the member least needed for production
+	Member     string `json:"member,omitempty"`     // default: the standby least needed for production
 	Repository string `json:"repository,omitempty"` // default: backup.repository in config.toml
 	Keep       string `json:"keep,omitempty"`       // default: only the repository's retention applies
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured

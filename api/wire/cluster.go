@@ -123,7 +123,7 @@ type MaintenanceSet struct {
 	On      bool   `json:"on"`
 	Member  string `json:"member"`
 	Until   string `json:"until,omitempty"`   // when it ends automatically
-	Warning string `json:"warning,omitempty"` // set if stopping the member would halt production or finality votes
+	Warning string `json:"warning,omitempty"` // set if stopping the member would halt production or our finalizer
 }
 
 // Removed is the response to a DELETE of a member, token or plan.

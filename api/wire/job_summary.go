@@ -5,7 +5,7 @@ type JobSummary struct {
 	Total        int      `json:"total"`
 	Running      int      `json:"running"`       // jobs with a running attempt
 	Failing      []string `json:"failing"`       // enabled jobs that have not succeeded since a failed run
-	Disabled     []string `json:"disabled"`      // job names
+	Disabled     []string `json:"disabled"`      // sorted by name, like Failing
 	RefusedFiles int      `json:"refused_files"` // total over all members
 }
 

@@ -61,7 +61,7 @@ type Reader struct {
 	FillError    string       `json:"fill_error,omitempty"` // error from the last attempt to fill a gap from other readers
 
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
-	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // blocks not yet seen in the store
+	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // blocks whose bundles are not yet seen in the store
 
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it is not listening
 	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries
@@ -130,7 +130,7 @@ func (s ReaderSummary) Known() bool {
 	return false
 }
 
-// Behind returns how many blocks the reader lags behind a node's head.
+// Behind returns how many blocks the reader lags behind a node's head, within its start and stop blocks.
 func (s ReaderSummary) Behind(head uint32) uint32 {
 	if s.StopBlock > 0 {
 		head = min(head, s.StopBlock)
