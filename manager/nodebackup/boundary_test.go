@@ -36,10 +36,10 @@ var allowedUses = map[string][]string{
 
 	// New data that has not been moved in.
 	"fetch":      {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
-	"script":     {"os.RemoveAll(staging)"},
+	"runScript":  {"os.RemoveAll(staging)"},
 	"archive":    {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
 	"unpackFile": {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
-	"fill":       {"f.Truncate(at)"},
+	"copySparse": {"f.Truncate(at)"},
 
 	"copySnapshot":  {"os.Rename(t.in.Name(), to)", "os.Create(to)"}, // within a restore's own folder
 	"writeSnapshot": {"to.Truncate(0)"},                              // a file that was just created
