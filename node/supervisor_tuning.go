@@ -4,7 +4,7 @@ import "time"
 
 // Tuning holds the Supervisor settings that may change while it runs.
 type Tuning struct {
-	StartTimeout time.Duration // how long startup may show no output or activity; 0 = 60 s (nodeos.md, fact 21)
+	StartTimeout time.Duration // how long startup may show no output or activity; 0 = 60 s (docs/design/nodeos.md, fact 21)
 	StartLimit   time.Duration // how long startup may show activity but no output; 0 = 6 h
 	StopTimeout  time.Duration // idle time after SIGTERM that triggers SIGKILL; 0 = 60 s
 	StopLimit    time.Duration // maximum time between SIGTERM and SIGKILL, regardless of activity; 0 = 1 h

@@ -18,7 +18,7 @@ const (
 // framer splits the packets of nodeos' stdout into log messages and decides which are trusted [S5].
 //
 // An O_DIRECT pipe preserves write boundaries, and splits a long write into packets that are all full except the last.
-// nodeos ends a message in one of two ways (nodeos.md, fact 75):
+// nodeos ends a message in one of two ways (docs/design/nodeos.md, fact 75):
 //
 //   - Two writes: the newline is a separate packet. Nothing within a message can imitate that.
 //   - One write: the newline ends the message's last packet. If that packet is full, the message may also continue.

@@ -73,7 +73,7 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	}
 	s := &KeosdSigner{user: u.User, timeout: timeout}
 	s.names.Store(new([]string))
-	// No keep-alive: a connection that died between requests would cost a slot (nodeos.md, fact 45).
+	// No keep-alive: a connection that died between requests would cost a slot (docs/design/nodeos.md, fact 45).
 	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
 	path := strings.TrimSuffix(u.Path, keosdSignPath) // as in a signature-provider line
 	switch {

@@ -11,8 +11,8 @@ import (
 
 const (
 	// maxSilentSlots is how many slots nodeos may spend applying new blocks without starting one. Paused or not, it
-	// starts a block after applying others (nodeos.md, fact 57). The limit counts slots, not blocks, because a whole
-	// window of full blocks can arrive in one burst.
+	// starts a block after applying others (docs/design/nodeos.md, fact 57). The limit counts slots, not blocks, because a
+	// whole window of full blocks can arrive in one burst.
 	maxSilentSlots = 8
 	// newBlockAge is the maximum age, in slots, at which a block counts as new. A node that is catching up starts no
 	// blocks.

@@ -10,7 +10,8 @@ import (
 	"roundtable/node/internal/logline"
 )
 
-// A nodeos log line has a fixed-width header (console_appender.cpp; nodeos.md, fact 2), each part truncated or padded:
+// A nodeos log line has a fixed-width header (console_appender.cpp; docs/design/nodeos.md, fact 2), each part truncated
+// or padded:
 //
 //	debug 2026-11-21T00:33:02.275 nodeos    producer_plugin.cpp:2086      start_block          ] Starting block ...
 //	0     6                       30        40                            70                  91

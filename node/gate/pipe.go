@@ -99,9 +99,9 @@ func (g *Gate) Flush(ctx context.Context) error {
 	}
 }
 
-// read keeps the pipe empty so that nodeos never blocks on it (nodeos.md, fact 12). It wakes at the first packet and
-// then pauses, so that the thirty packets logged per block are read together. Signature requests drain the pipe
-// themselves.
+// read keeps the pipe empty so that nodeos never blocks on it (docs/design/nodeos.md, fact 12). It wakes at the first
+// packet and then pauses, so that the thirty packets logged per block are read together. Signature requests drain the
+// pipe themselves.
 func (g *Gate) read(r *run) {
 	defer close(r.lines)
 	var burst time.Time

@@ -103,8 +103,8 @@ func (g *Gate) throttleFlood(ctx context.Context) {
 }
 
 // body returns the EOSIO error JSON. With status 500, nodeos logs its code, name, what and details[].message
-// (nodeos.md, fact 42). The body must never contain a signature: nodeos would use it regardless of the status (fact
-// 41).
+// (docs/design/nodeos.md, fact 42). The body must never contain a signature: nodeos would use it regardless of the
+// status (fact 41).
 func (r Refusal) body() []byte {
 	type detail struct {
 		Message string `json:"message"`

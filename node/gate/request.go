@@ -24,7 +24,7 @@ var (
 	headerTerminator = []byte("\r\n\r\n")
 )
 
-// readRequest reads the only kind of request that nodeos sends (nodeos.md, facts 40 and 47):
+// readRequest reads the only kind of request that nodeos sends (docs/design/nodeos.md, facts 40 and 47):
 //
 //	POST / HTTP/1.1
 //	Host: <socket path>
