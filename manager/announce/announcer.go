@@ -110,7 +110,7 @@ type loop struct {
 	alerts    func() []wire.Alert
 	results   chan result
 	sending   sync.WaitGroup
-	started   time.Time            // when a receiver was first configured
+	started   time.Time            // when notifications were last turned on
 	receivers map[string]*receiver // by name
 	config    *config.Config       // the configuration that receivers were built from
 	savedAt   time.Time            // zero forces a save
