@@ -36,8 +36,8 @@ type feature struct {
 	// Report sets the callbacks that feed this member's gossip reports, each wrapped with guarded(). It is called once,
 	// after the node has opened.
 	Report func(*control.Config, *guard)
-	// Expose sets the callbacks that feed the API's built-in routes and metrics. It is called after the cluster has
-	// opened.
+	// Expose sets the callbacks that feed the API's built-in routes and metrics, each wrapped with guarded(). It is
+	// called once, after the cluster has opened.
 	Expose func(*api.Config, *guard)
 	// Extension returns the feature's own routes, alerts and metrics. It is called once, after the cluster has opened.
 	Extension func(api.Config) api.Extension
