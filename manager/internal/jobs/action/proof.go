@@ -170,7 +170,7 @@ var (
 )
 
 // rejectsDuplicates reports whether the contract rejects a repeat of these actions, as with a reward claim. Payments
-// never qualify, because they are rejected only while funds are low.
+// never qualify, because they are rejected only while funds are low. The contract must accept the actions once.
 func (r *run) rejectsDuplicates(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
 	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amountPattern.MatchString(a.Data) }) {
 		return false, nil
