@@ -41,7 +41,7 @@ type numberedBlock struct {
 	num uint32
 }
 
-// prunesQuickly reports whether a node keeps few blocks. An unpruned block log starts at block 1 or 2.
+// prunesQuickly reports whether a node keeps few blocks. A complete block log starts at block 1 or 2.
 func prunesQuickly(info node.Info) bool {
 	return info.Earliest > 2 && info.Earliest+shortLogBlocks > info.LIBNum
 }
