@@ -134,7 +134,7 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 	return calls, nil
 }
 
-// pinnedAddr pins a value, including everything it points to, and returns its address.
+// pinnedAddr pins a value and returns its address. The value and all it points to stay in place until it is unpinned.
 func pinnedAddr[T any](pins *runtime.Pinner, value *T) uintptr {
 	pins.Pin(value)
 	return uintptr(unsafe.Pointer(value))

@@ -113,7 +113,7 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	return nil
 }
 
-// isSecret reports whether a path is inside a secret folder, and not in a shared subfolder.
+// isSecret reports whether a path is a secret or lies inside one, and is not in a shared subfolder.
 func (r *ruleList) isSecret(path string) bool {
 	return slices.ContainsFunc(r.secrets, func(secret string) bool {
 		return nodedirs.Within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {

@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/feature/jobs/runner"
 )
 
-// reports parses the JSON report lines in a command's stdout. A bad line never stops the program, which may be halfway
+// reports parses the JSON report lines in a command's stdout. No line ever stops the program, which may be halfway
 // through its work.
 type reports struct {
 	attempt runner.Attempt
