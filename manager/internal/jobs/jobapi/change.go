@@ -221,7 +221,7 @@ func (s *server) redo(r *api.Request) (api.Response, error) {
 	return s.queue(r, body)
 }
 
-// queue requests a run. It responds with the result if the run finishes within ?wait=, and otherwise with 202.
+// queue requests a run. It responds with the result if this member sees it within ?wait=, and otherwise with 202.
 func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, error) {
 	wait, err := r.Wait()
 	if err != nil {
