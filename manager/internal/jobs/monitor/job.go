@@ -25,8 +25,8 @@ const (
 	// maxFinalityDelay is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
 	maxFinalityDelay = 10 * time.Minute
-	// maxFailedSearches limits the failed searches for an expired transaction. It allows one per member of a typical
-	// cluster.
+	// maxFailedSearches is how many failed searches for an expired transaction raise an alert. It allows one per member
+	// of a typical cluster.
 	maxFailedSearches = 5
 	// A block-range job is behind if it lags by more than its period plus maxExtraLag.
 	maxExtraLag          = 10 * time.Minute
