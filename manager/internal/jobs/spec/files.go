@@ -51,7 +51,7 @@ type Files struct {
 	seen        map[string]*fileState // by file name
 	mtimes      map[string]time.Time  // by job: our file's mtime when some member last had the current version
 	folderErr   *Error
-	folderScans int                    // consecutive scans in which reading the folder failed
+	folderScans int                    // consecutive scans with a folder error
 	logged      map[fsm.FileFault]bool // the current faults
 	waiting     bool                   // already logged that we are waiting for older members
 	failures    int                    // consecutive syncs with a failed proposal
