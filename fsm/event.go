@@ -11,7 +11,7 @@ type Event struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text,omitempty"`  // human-readable; code should use Details
 	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
-	Since   int64  `json:"since,omitempty"` // Unix ms: when the reported event began
+	Since   int64  `json:"since,omitempty"` // Unix ms: when the reported event began. Since version 5
 	Until   int64  `json:"until,omitempty"` // when it ended, if it had a duration. Since version 5
 	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Since version 5
 

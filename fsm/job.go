@@ -19,7 +19,7 @@ type Job struct {
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
 	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing (run)
 	Queue []Trigger `json:"queue,omitempty"` // events and requests waiting for a firing, oldest first
-	// DroppedAt is when a firing was last added to Displaced, in Unix ms.
+	// DroppedAt is when a firing was last dropped, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
 	// Displaced lists the dropped firings, oldest first. Since version 8.
