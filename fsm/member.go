@@ -6,7 +6,7 @@ import "fmt"
 // when dead-server cleanup removes a member from raft.
 type Member struct {
 	ID          string `json:"id"`
-	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, not persisted [S2]
+	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, which never saves it [S2]
 	Raft        string `json:"raft"`                        // host:port of its raft transport
 	API         string `json:"api"`                         // URL of its API
 	P2P         string `json:"p2p,omitempty"`               // node's host:port, to tell members from other peers [L7]

@@ -14,7 +14,7 @@ type Plan struct {
 	Task   Task   `json:"task"`             // without a backup id, which is set at each firing
 	Every  int64  `json:"every,omitempty"`  // interval in ms
 	Cron   string `json:"cron,omitempty"`   // five fields, UTC
-	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; set only one of Every, Cron and Blocks
+	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; set exactly one of Every, Cron and Blocks
 	Jitter int64  `json:"jitter,omitempty"` // ms: largest random delay of each firing
 	// Blackout is the time before and after each of our windows in which the plan does not fire, in ms. It applies only
 	// if the schedule leaves a long enough gap.

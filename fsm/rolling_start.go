@@ -136,8 +136,9 @@ func (s *State) WaitsFor(o Operation) (Operation, bool) {
 }
 
 // blocker returns the operation that a new or queued rolling operation has to wait for. An upgrade waits for another
-// upgrade; a restart or rollout waits for any operation that may stop nodes or move production; each also waits for
-// operations of its kind that were queued earlier. A backup operation blocks only while it has a node stopped.
+// upgrade; a restart or rollout waits for any operation that may stop nodes or move production. An upgrade also waits
+// for upgrades queued earlier, and a restart or rollout for restarts and rollouts queued earlier. A backup operation
+// blocks only while it has a node stopped.
 func (s *State) blocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {
 		if other.Task != nil && !other.Disruptive() {

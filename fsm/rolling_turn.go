@@ -61,7 +61,7 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that perform the step; empty means the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // why it rolls back; set for StepUndo and a StepHandOver before it
-	// Why explains the choice of member in a backup operation's first step. Since version 4.
+	// Why explains the choice of member in a backup operation's first step after StepValidate. Since version 4.
 	Why string `json:"why,omitempty"`
 }
 

@@ -77,7 +77,7 @@ func (s *State) checkFinishTask(o Operation, c FinishOperation) error {
 	return nil
 }
 
-// cancelTask cancels a backup operation, immediately if it has not stopped a node.
+// cancelTask cancels a backup operation, immediately unless it currently has a node stopped.
 func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
