@@ -167,7 +167,7 @@ func (p *Pipeline) Lines(n int) []string {
 	return lines
 }
 
-// mark returns the current position in the stream of lines, for a later call to since.
+// mark returns the current position in the stream of lines, for a later call to linesSince.
 func (p *Pipeline) mark() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

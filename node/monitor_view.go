@@ -56,7 +56,7 @@ type View struct {
 	LastReceivedAt     time.Time
 	LastNotProducing   string    // reason of the last `Not producing block because`
 	LastNotProducingAt time.Time // when that line arrived, by the manager's clock
-	Skipped            uint64    // blocks not passed to OnBlock because a gap exceeded MaxGap or the log lacks them
+	Skipped            uint64    // blocks not passed to OnBlock: a gap exceeded MaxGap, or the block log lacks them
 }
 
 // withoutBlockFields returns the view without the fields that every block changes.
