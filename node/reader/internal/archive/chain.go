@@ -226,7 +226,7 @@ func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
 	return path, bottom
 }
 
-// add inserts a block that is already in the journal.
+// add inserts an admitted block that is already in the journal.
 func (c *chain) add(e *entry) error {
 	number := e.Number()
 	c.entries[number] = append(c.entries[number], e)
