@@ -38,7 +38,7 @@ type Source interface {
 	ByNumber(ctx context.Context, number uint32) (*Block, error)
 	// ByID returns a block on any branch, including abandoned forks.
 	ByID(ctx context.Context, id ID) (*Block, error)
-	// Final yields the irreversible blocks in order, from the given block through the current last irreversible block.
-	// It reads each bundle once, and stops after an error.
+	// Final yields the irreversible blocks in order, from the given block through the last irreversible block at the
+	// time of the call. It reads each bundle once, and stops after an error.
 	Final(ctx context.Context, from uint32) iter.Seq2[*Block, error]
 }
