@@ -50,7 +50,7 @@ type Summary struct {
 
 	Uploaded   uint32 // the last block of the highest bundle in the store
 	Waiting    int    // files that have not reached the store
-	StoreError error  // from the last upload attempt
+	StoreError error  // from the last attempt to upload to the store or search it
 
 	Warnings    []string // only ever appended to
 	Interrupted bool     // the context ended before the input did
