@@ -58,7 +58,7 @@ func (k *abiVersion) nodeosDialect() *abiVersion {
 // ABI it uses, cached or not. A charged ABI stays cached for one round: until the block ends, or the charged ABIs would
 // overflow the cache.
 type cache struct {
-	recent      list.List // of *contract, newest first
+	recent      list.List // of *abiVersion, newest first
 	weight      int
 	credit      int64
 	round       uint64

@@ -8,9 +8,9 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Limits on a block's JSON, in bytes. Failed conversions count too. Each value to convert adds enough budget for
-// ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The increase is based on data
-// size, not line length, which differs between nodes.
+// Limits on a block's JSON, in bytes. A failed conversion is charged for the work it did. Each value to convert adds
+// enough budget for ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The increase
+// is based on data size, not line length, which differs between nodes.
 const (
 	blockJSON    = 4 << 20
 	valueJSON    = 512
