@@ -36,7 +36,7 @@ type Job struct {
 	ChainID     string               // empty until the cluster knows it
 	Tokens      map[string]fsm.Token // by id
 	TokensKnown bool                 // Tokens is complete; if false, clients with unknown tokens are told to retry
-	Admitted    map[string]int64     // when each member was admitted, in Unix ms
+	Admitted    map[string]int64     // when each member was admitted, in Unix ms, or 0; see fsm.State.Admitted
 	Removed     []string             // members whose certificates are no longer accepted
 	Peers       map[string]string    // the gRPC addresses of the other readers, by member
 }
