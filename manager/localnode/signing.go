@@ -141,7 +141,7 @@ func (s keySet) state(key string) health.KeyState {
 }
 
 // describe compares the keys with those that the chain expects. If they do not all fit in a report, unused keys are
-// omitted. Recently added keys are the last to go, since an operator may be waiting for them.
+// omitted. Of those, recently added keys are the last to go, since an operator may be waiting for them.
 func (s keySet) describe(expected chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: expected.known, Unregistered: expected.unregistered}
 	for _, w := range expected.authorities {
