@@ -129,7 +129,7 @@ type manager struct {
 	opts           Options
 	log            *slog.Logger
 	recentLog      *support.Log
-	stopSaving     func() // flushes the last lines of m.recent
+	stopSaving     func() // flushes the last lines of m.recentLog
 	stack          *stack
 	clock          *clock.Clock // nil except in a sandbox
 	incarnation    string       // identifies this process
