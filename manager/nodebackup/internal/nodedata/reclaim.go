@@ -59,7 +59,7 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 }
 
 // hasReplacement reports whether there is a local snapshot that is newer than pre-upgrade folder dir, in the same or an
-// older format.
+// older format, so that the nodeos that wrote dir's snapshots can read it.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modTime(local[0].Path).After(modTime(dir)) {
