@@ -14,7 +14,7 @@ type Facts struct {
 	// WritesHistory means that the node is configured to keep history (see History), even if it has none now.
 	WritesHistory bool
 
-	Snapshots []Snapshot // the node's chain snapshots on this host
+	Snapshots []Snapshot // snapshots of the node's chain that are on this host
 	Backup    Backup     // what an automatic restore would use; zero if none
 	Initial   Initial
 }
@@ -61,7 +61,7 @@ type Backup struct {
 	Made      time.Time
 	Snapshot  bool // a chain snapshot, not blocks and state
 	Preferred bool // preferred over any replay, because backup.auto_restore is "first"
-	Late      bool // the node has already waited for a restore that never came
+	Late      bool // the node has already waited for a restore that failed or never came
 }
 
 // Initial is the source that the configuration names for a node without data.
