@@ -97,7 +97,7 @@ func (m *manager) chainRefusesJobKeys(ctx context.Context) (refused bool, probeE
 }
 
 // SharedJobFiles returns the files that another member needs to run a home's jobs: the jobs folder's contents, and keys
-// stored elsewhere. It omits hidden files, job output, and files used only by jobs pinned to this member.
+// stored elsewhere. It omits hidden files, job output, and files named only by jobs pinned to this member.
 func SharedJobFiles(c *config.Config) (paths []string, err error) {
 	dir := c.Jobs.Dir
 	jobs, refused := spec.Read(dir)
