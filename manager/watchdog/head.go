@@ -52,8 +52,8 @@ func (l headSample) behindFor() time.Duration {
 	return 0
 }
 
-// isStranded reports whether the node stalled at a block that was already old when it arrived. Peers that have pruned
-// the next block silently ignore requests for it, which looks like a network fault.
+// isStranded reports whether the node stalled at a block that was already old when the stall began. Peers that have
+// pruned the next block silently ignore requests for it, which looks like a network fault.
 func (l headSample) isStranded() bool {
 	const timeout, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < timeout {
