@@ -10,7 +10,8 @@ import (
 // Layer is a part of a config.ini; Name identifies it in messages.
 type Layer struct{ Name, Text string }
 
-// accumulatingKeys lists the repeatable settings that accumulate across layers instead of being replaced.
+// accumulatingKeys lists the repeatable settings that accumulate across layers instead of being replaced, because
+// different people contribute values to them.
 var accumulatingKeys = []string{"plugin", "p2p-peer-address", "signature-provider"}
 
 // Lay merges layers of a config.ini: a later layer replaces all earlier settings with the same key, except plugin,

@@ -20,7 +20,7 @@ func (s *Supervisor) Layout() Layout {
 // StoppedCleanly returns nil if the node is down and its data may be copied as a whole: it was not killed, no other
 // process has the data open, and its clean-shutdown files exist (nodeos deletes them at startup, fact 16). This also
 // works for a node that an earlier manager stopped. The result is valid until the next start, which the caller prevents
-// with Stop. The error is ErrInUse if another process has the data open, and ErrNotClean if those files are missing.
+// with Stop. The error is ErrInUse if another process has the data open, and ErrNotClean if another condition fails.
 func (s *Supervisor) StoppedCleanly() error {
 	st := s.Status()
 	if st.State != StateStopped && st.State != StateFailed || st.PID != 0 {
