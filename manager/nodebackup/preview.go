@@ -125,7 +125,8 @@ func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) err
 var errNotASnapshot = hint.New("it is not a chain snapshot",
 	"use a snapshot's .bin file, which may be compressed or in a .tar")
 
-// checkSnapshotFile rejects a file without a chain snapshot header, and an uncompressed snapshot that is truncated.
+// checkSnapshotFile rejects a file whose header rules out a chain snapshot, and an uncompressed snapshot that is
+// truncated.
 func checkSnapshotFile(f *os.File) error {
 	if errors.Is(snapshotfile.Verify(f.Name()), snapshotfile.ErrIncomplete) {
 		return hint.New("it is truncated or damaged", "get a complete copy")

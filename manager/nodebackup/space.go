@@ -175,8 +175,8 @@ func inMemory(dir string) bool {
 	return err == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-// guarded checks that the work fits, then runs it, canceling it if free space runs out: sizes may be underestimated,
-// and other processes write to the same disks.
+// guarded checks that the work fits, then runs it, canceling it as soon as it cuts into the reserved space or memory:
+// sizes may be underestimated, and other processes write to the same disks.
 func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context) error) error {
 	if err := d.check(w); err != nil {
 		return err
