@@ -216,7 +216,7 @@ type configIndex struct {
 
 	Overlay  string `json:"overlay,omitempty"`  // the cluster's overlay
 	Overlaid uint64 `json:"overlaid,omitempty"` // raft index of the entry that set Overlay
-	Unproven bool   `json:"unproven,omitempty"` // Overlay has not reached all members yet
+	Unproven bool   `json:"unproven,omitempty"` // Overlay has not been rolled out to all members yet
 	// Others maps the other members' public finalizer keys to their owners. It is replaced as a whole.
 	Others map[string]string `json:"others,omitempty"`
 }
@@ -250,7 +250,7 @@ func openConfigs(dir string) (*configs, error) {
 	return c, nil
 }
 
-// update applies a change to c.kept, persisting it first.
+// update applies a change to c.configIndex, persisting it first.
 func (c *configs) update(change func(*configIndex)) error {
 	next := c.configIndex
 	if change(&next); next.same(c.configIndex) {
