@@ -37,7 +37,7 @@ const hardReplayFlag = "--" + hardReplayOption
 
 // protectForeignFiles adjusts the start arguments to protect unrelated files in the state directory, which nodeos
 // empties before a replay. If there are any, it drops the replay flag and deletes only the state files, which also
-// makes nodeos replay the blocks.
+// makes nodeos replay the blocks; a hard replay is refused instead.
 func (l Layout) protectForeignFiles(args []string) ([]string, error) {
 	line := nodeargs.Parse(args)
 	if !line.Has(replayOption, hardReplayOption) {

@@ -184,7 +184,7 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 	}
 }
 
-// checkLines checks for log lines that the manager needs for purposes other than signing.
+// checkLines checks for the required log lines whose presence a successful signature does not prove.
 func (c *programCheck) checkLines() {
 	if c.producer.stderr() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
