@@ -54,8 +54,8 @@ const (
 	// second. Once a slot has floodThreshold refusals, each response is delayed by floodDelay.
 	floodThreshold = 4
 	floodDelay     = 200 * time.Millisecond
-	// causeWindow is how long LastRefusal prefers an earlier refusal to later ones for lack of a lease, which it probably
-	// caused.
+	// causeWindow is how long LastRefusal prefers an earlier refusal of another kind to later ones for lack of a lease,
+	// which it probably caused.
 	causeWindow = time.Minute
 )
 
@@ -82,7 +82,7 @@ func (r Refusal) isLeaseRefusal() bool {
 }
 
 // LastRefusal returns the last refusal of a block, or the zero value. If a refusal made the holder release the lease,
-// later refusals for lack of a lease do not replace it.
+// later refusals for lack of a lease do not replace it within causeWindow.
 func (g *Gate) LastRefusal() Refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()
