@@ -29,7 +29,7 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	if err != nil {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		// Clear the previously running version, since only a switch to another version can fix this error.
+		// Clear the previously running version, since a switch to another version can fix this error.
 		u.publishView(func(view *operations.UpdaterView) { view.Runs = "" })
 		return node.Program{}, err
 	}

@@ -70,7 +70,7 @@ type Updater struct {
 	outdated         bool     // the node, inherited from an earlier manager, runs with outdated settings
 	keyTaken         bool     // the last start was refused because of another member's key
 	starting         version  // chosen by Program for Prepare
-	overlaid         uint64   // kept.Overlaid at the last check
+	overlaid         uint64   // configs.Overlaid at the last check
 	lastSignerKeys   []string // result of signerKeys at the last check
 	problem          string   // the last problem reported
 
