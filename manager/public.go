@@ -158,7 +158,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 }
 
 // substitutes returns the members that may answer a request on this member's behalf. If producing is set, the node is
-// only shedding load and still serves other requests, so a substitute only has to support this path.
+// only shedding load and still serves other requests, so a substitute only has to answer this path the same way.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
