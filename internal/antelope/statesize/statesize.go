@@ -34,8 +34,8 @@ func Of(settings []nodeargs.Setting) Setup {
 	return s
 }
 
-// Limit returns the largest size that the host allows in this mode, in MiB, or 0 if unknown. root is the file system's
-// root.
+// Limit returns the largest size that the host allows in this mode, in MiB, or 0 if there is no known limit. root is
+// the file system's root.
 func (s Setup) Limit(root fs.FS) uint64 {
 	switch host := proc.InstalledMemory(root); {
 	case s.Mode == "locked":
