@@ -7,7 +7,7 @@ import "roundtable/chain"
 // Side is one of those groups: the recovered member's (Survivor) or the original one.
 type Side int
 
-// Survivor may start signing in even rounds, and OldGroup in odd ones.
+// A side's value is the parity of its rounds (see MayBegin): even for Survivor, odd for OldGroup.
 const (
 	Survivor Side = iota
 	OldGroup
