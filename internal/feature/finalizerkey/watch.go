@@ -50,7 +50,7 @@ func (s Sample) IsVoting(key string) bool {
 	return s.isRecent(own)
 }
 
-// lastVotes returns the slots of the key's latest vote and of the latest vote by any key.
+// lastVotes returns the slots of the newest blocks that the key, and any key, has voted for.
 func (s Sample) lastVotes(key string) (own, all chain.Slot) {
 	for _, vote := range s.Votes {
 		slot := chain.SlotAt(vote.BlockTime.UnixMilli())
