@@ -90,7 +90,8 @@ func IsBehind(o wire.Overview, m wire.Member) bool {
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
-// CheckAddress checks that the founder's advertised name resolves. It does nothing once another member has joined.
+// CheckAddress checks that the founder's advertised name resolves. It does nothing once another member has joined,
+// since that member has already tried the name.
 func CheckAddress(ctx context.Context, o wire.Overview) error {
 	if len(o.Members) != 1 {
 		return nil
