@@ -95,7 +95,7 @@ func pathsWithout(own health.Links, lost *health.Links) (paths health.Links, kno
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):
 		return own, true
-	case own.Misdialed != "": // a failing address replaced what may have been its only outbound peer
+	case own.Misdialed != "": // a failing address replaced what may have been its only outbound path to the chain
 		return paths, true
 	}
 	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }
