@@ -9,11 +9,11 @@ import (
 
 // Outlook describes what a job will do next.
 type Outlook struct {
-	At    time.Time // of the next run, with jitter; zero if not time-based; in the past if the run is overdue
+	At    time.Time // of the next run, with jitter; zero if no time is set; in the past if the run is overdue
 	Block uint32    // of the next run, if the schedule is block-based
 	Retry time.Time // when the current run gets its next attempt; zero unless it is backing off
 
-	Waits string    // why a due run has not started; "" if none is due or nothing blocks it
+	Waits string    // why a due run or attempt has not started; "" if none is due or nothing blocks it
 	Stuck bool      // Waits describes a problem, such as having no fit member
 	Since time.Time // when the stuck work was due; zero if unknown
 }

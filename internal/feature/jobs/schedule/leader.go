@@ -82,7 +82,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	}
 }
 
-// leader has at most one proposal in flight for each job, and jobs never wait for each other.
+// leader has at most one proposal in flight for each job, and proposals for different jobs never wait for each other.
 type leader struct {
 	Config
 	since     time.Time
