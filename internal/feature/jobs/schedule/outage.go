@@ -57,7 +57,7 @@ func (l *leader) confirmLog(ctx context.Context, s *fsm.State, now time.Time, of
 
 // votersKeptRunning reports whether at least half of the voter processes recorded in last kept running through this
 // leader's election. Every majority includes one of them, so no committed entry can have been lost by restoring disks
-// from VM snapshots.
+// from older copies.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
 	peers, running, unheard := l.Cluster.Peers(), 0, 0
 	for id, incarnation := range last.Voters {

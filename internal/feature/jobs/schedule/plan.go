@@ -61,7 +61,7 @@ type decision struct {
 	at         int64  // Unix ms: when the next firing or attempt is due; 0 if there is no such time
 	block      uint32 // the block at which the next firing is due
 	waitReason string
-	stuck      bool // wait describes a problem, not just work in progress
+	stuck      bool // waitReason describes a problem, not just work in progress
 	poll       bool // a member's report may end the wait without changing the state
 }
 
