@@ -17,7 +17,7 @@ type Offer struct {
 	Features Features `json:"f,omitempty"`
 
 	FirstBlock   uint32 `json:"b,omitempty"` // the oldest block that it has; 0: unknown
-	FirstHistory uint32 `json:"h,omitempty"` // the oldest block in its state history and traces
+	FirstHistory uint32 `json:"h,omitempty"` // the oldest block in its state history and traces; 0: unknown
 	Retains      uint32 `json:"r,omitempty"` // how many blocks it keeps; 0: all
 }
 
