@@ -26,8 +26,8 @@ func InService(p health.Peer) bool {
 	return p.Serves() && !p.Report.Leaving
 }
 
-// Covers reports whether a member can stand in for another one now: it is in service, has all the same capabilities,
-// and is not far behind.
+// Covers reports whether a member can stand in for another one now: it is in service, has at least the same
+// capabilities, and is not far behind.
 func Covers(p health.Peer, other health.Report) bool {
 	return InService(p) && other.Offer.Missing(p.Report.Offer) == "" && p.Report.Head.Slot+MaxHeadAge >= other.Head.Slot
 }
