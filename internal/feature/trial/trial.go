@@ -75,7 +75,7 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
 
 // SharesHoldersRisk returns the members that would probably fail in the same way as the holder, if the holder's upgrade
-// or reconfiguration is still unproven.
+// or reconfiguration is still on trial.
 func SharesHoldersRisk(s *fsm.State, peers map[string]health.Peer) []string {
 	holder := s.Lease.Holder
 	if !Pending(peers[holder].Report.Stability) {
