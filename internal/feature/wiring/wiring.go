@@ -1,5 +1,5 @@
 // Package wiring creates the cluster and controllers of a manager or simulated member. If an option or method is
-// missing, the underlying constructors disable the safety rule that needs it, for backward compatibility. These
+// missing, the underlying constructors disable the rule that needs it, for backward compatibility. These
 // wrappers return an error instead.
 package wiring
 
