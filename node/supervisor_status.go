@@ -41,7 +41,7 @@ type Status struct {
 
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // for the current or last run
 
-	servedSeq   uint64 // sequence number of the last start or stop request handled
+	servedSeq   uint64 // sequence number of the last start, stop or restart request handled
 	restart     uint64 // number of restart requests when this process started
 	runReturned bool
 }

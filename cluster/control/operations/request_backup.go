@@ -114,7 +114,8 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		t.Repository = b.Repository
 	}
 	if kind == fsm.KindRestore || kind == fsm.KindVerify {
-		if _, ok := s.Backups[t.Backup]; !ok { // checked here, or a misleading repository error would come first
+		// The state machine also refuses an unknown backup, but a misleading repository error would come first.
+		if _, ok := s.Backups[t.Backup]; !ok {
 			return 0, &fsm.Refusal{Rule: fsm.ErrNoBackup.Rule, Message: fmt.Sprintf("%s: %q", fsm.ErrNoBackup.Message, t.Backup), Hint: fsm.ErrNoBackup.Hint}
 		}
 	}

@@ -18,7 +18,7 @@ const (
 	// keptOneBlocks is how many one-block files are kept after bundling. Firehose's relayer and server read the last
 	// few hundred when they start.
 	keptOneBlocks = 1000
-	pruneBatch    = 50 // bundles pruned per new bundle, so that a backlog does not delay uploads
+	pruneBatch    = 50 // bundles whose one-block files one pass deletes, so that a backlog does not delay uploads
 )
 
 // pruneOneBlocks deletes our one-block files after verifying that their blocks are in a bundle or among the forked
