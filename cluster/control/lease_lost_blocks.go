@@ -84,9 +84,9 @@ func faultIsShared(s *fsm.State) bool {
 }
 
 // planStepDown returns why the holder should release the lease between two windows, or "". It sums the holder's losses
-// since the last window without a miss. punctual lists the windows whose last block was sent on time. If all members
-// share the fault, the lease moves only to a member whose worst loss is smaller than the holder's, so it soon stops
-// moving.
+// since the last window without a miss. punctual lists the windows whose last block reached another node on time. If
+// all members share the fault, the lease moves only to a member whose worst loss is smaller than the holder's, so it
+// soon stops moving.
 func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := handoffInProgress(s); handoff || ourSlotWithin(s, now, resumeLeadSlots) ||
 		now < s.Lease.First+countDelaySlots {

@@ -9,8 +9,8 @@ import (
 // The leader detects a failed holder by its missing extension [L13].
 
 const (
-	// grantDelay is how long after a lease's last slot the leader replaces the holder. nodeos builds the next slot if
-	// it is resumed before that slot's time, which leaves 250 ms for the commit and the resume.
+	// grantDelay is how long after the time of a lease's last slot the leader replaces the holder. nodeos builds the next
+	// slot if it is resumed before that slot's time, which leaves 250 ms for the commit and the resume.
 	grantDelay = 250 * time.Millisecond
 	// grantSlots is the length of a new lease, whose holder needs time for a first extension.
 	grantSlots = 2

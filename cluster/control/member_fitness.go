@@ -24,7 +24,7 @@ type Candidate struct {
 
 const (
 	maxHeadLag = 2 // maximum slots behind the best head among live members
-	// maxLostSlots is how many slots a node may be behind our last signed block after all nodes were lost. It exceeds
+	// maxLostSlots is how many blocks a node may be behind our last signed block after all nodes were lost. It exceeds
 	// the slowest finality (325 blocks with 21 producers).
 	maxLostSlots = 360
 	maxOffset    = chain.SlotMillis * time.Millisecond // largest clock offset from the median
