@@ -22,7 +22,7 @@ var ErrLate = &fsm.Refusal{
 const cancelGrace = 30 * time.Second
 
 // Cancel ends an operation: within cancelGrace if it is keeping a node stopped, else at once. It returns ErrLate
-// for a handoff that is moving production and for a hard fork that has reached its block, because finishing is safer.
+// for a handoff that is moving production and for a hard fork at or near its block, because finishing is safer.
 // Cancel is idempotent.
 func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, error) {
 	for {
