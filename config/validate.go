@@ -37,7 +37,7 @@ const (
 	// With 300 ms timeouts, the slowest measured election took 820 ms. It scales with the timeouts.
 	measuredElection = 820 * time.Millisecond
 	measuredTimeout  = 300 * time.Millisecond
-	// The manager sets keosd-provider-timeout so that nodeos waits 400 ms for a signature; the gate must answer sooner.
+	// The manager sets keosd-provider-timeout to the lease wait plus 400 ms for the signer; the gate must answer sooner.
 	maxSignerTimeout = 350 * time.Millisecond
 	maxStepTimeout   = time.Hour       // fsm.MaxStep
 	restartAllowance = 5 * time.Minute // time allowed for a stopped node to come back
