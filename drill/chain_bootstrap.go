@@ -21,7 +21,7 @@ import (
 // systemAccount is the privileged account. The genesis key controls it.
 const systemAccount = "eosio"
 
-// bootstrapTimeout limits a chain's bootstrap. A schedule change takes one round (6 s).
+// bootstrapTimeout limits a chain's bootstrap. The schedule changes only between rounds, which last 6 s.
 const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}

@@ -24,7 +24,7 @@ type otherProducers struct {
 	*Member
 	names         []string
 	key           *k1.PrivateKey // its producers' key, and the genesis key of a real chain
-	finalizers    []finalizer    // only on a real chain
+	finalizers    []finalizer    // the keys that it votes with
 	activationKey *k1.PrivateKey // the key for our producer's activationPermission
 }
 
