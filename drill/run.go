@@ -23,7 +23,7 @@ type Plan struct {
 	Scenario  string
 	Runs      int
 	Only      int           // repeat only this run; 0 for all
-	Seed      int64         // seeds all random choices; run N depends only on Seed and N
+	Seed      int64         // seeds all random choices; those of run N depend only on Seed and N
 	Parallel  int           // concurrent sandboxes, which share the runs; default 1
 	Length    time.Duration // duration of every fault; 0 for random
 	Longest   time.Duration // caps the random length; 0 for no cap
@@ -108,7 +108,7 @@ type drill struct {
 	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
-	faultsInWindow bool // inWindow and the scenario is a fault, so the holder may change mid-window
+	faultsInWindow bool // inWindow and the scenario is not planned, so the holder may change mid-window
 }
 
 // runOnce performs the scenario once and waits until the cluster has recovered.

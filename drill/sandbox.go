@@ -80,7 +80,7 @@ type Sandbox struct {
 	secure      *tlsCredentials // nil without Options.Secure
 	traffic     *traffic        // sends transactions; real nodeos only; nil until started
 	key         *k1.PrivateKey  // our producer's key
-	savedBlocks []ChainBlock    // irreversible blocks from 2 on, cached by Remember
+	savedBlocks []ChainBlock    // irreversible blocks from firstBlock on, cached by Remember
 
 	witnesses        []*Member
 	schedulePosition int // our producer's position in the schedule

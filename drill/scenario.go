@@ -23,7 +23,7 @@ type scenario struct {
 	limits     *limits // nil if it may miss any number of slots
 	// keepsHolder means that the holder must not change; if it does, that is a false failover.
 	keepsHolder     bool
-	planned         bool   // a planned operation, which may start at any moment
+	planned         bool   // it may start at any moment, as a planned operation does
 	mustMissNothing bool   // no slot may be missed
 	fresh           bool   // each run gets a new cluster
 	standIn         bool   // it works only with the stand-in
