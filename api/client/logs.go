@@ -16,7 +16,7 @@ type LogFilter struct {
 	Since  time.Time     // the earliest timestamp to include
 	Level  string        // the minimum level
 	Source string        // wire.SourceManager or wire.SourceNodeos
-	Wait   time.Duration // how long to wait for a new line
+	Wait   time.Duration // how long to wait for a new line, if there is none
 }
 
 // Logs returns one page of a member's log. Any member can forward the request.

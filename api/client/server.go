@@ -67,7 +67,7 @@ func (e *endpoint) confidential() bool {
 }
 
 // roundTrip sends one request. It follows no redirect: managers send none, and the token must not reach a server that
-// was not configured.
+// was neither configured nor discovered.
 func (e *endpoint) roundTrip(
 	ctx context.Context, method, path string, header http.Header, body io.Reader,
 ) (*http.Response, error) {
