@@ -20,7 +20,7 @@ func (s *Snapshot) Members() []wire.Member {
 	return list
 }
 
-// Member combines a member's record with its latest report. The member must exist.
+// Member combines a member's record with its latest report. It does not check that the member exists.
 func (s *Snapshot) Member(id string) wire.Member {
 	m, p := s.State.Members[id], s.Peers[id]
 	r := p.Report
