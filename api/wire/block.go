@@ -11,7 +11,7 @@ type BlockLookup struct {
 	Calls  int        `json:"calls"`          // number of requests sent to that node
 
 	// Estimate is the predicted block number at a future time, assuming no missed slots. It is set instead of Block if
-	// an estimate was requested.
+	// the time is in the future and an estimate was requested.
 	Estimate uint32 `json:"estimate,omitempty"`
 }
 

@@ -10,7 +10,7 @@ type HostLoss struct {
 type Risk struct {
 	Need string `json:"need"` // majority, standby, chain, finalizer, ca, jobs, backups, notify or settings
 	// Severity is Warning if production or a configured failover would stop, or if the remaining members' settings
-	// differ. Otherwise it is Info, or "unknown".
+	// differ from this member's. Otherwise it is Info, or "unknown".
 	Severity string `json:"severity"`
 	Text     string `json:"text"`
 }

@@ -214,7 +214,7 @@ type JobPatch struct {
 type JobSet struct {
 	Index uint64 `json:"index"`
 	Job   Job    `json:"job"`
-	// Warning is set if the chain currently rejects the job's action, which may be temporary.
+	// Warning is set if the chain currently rejects the job's action for a reason that may be temporary.
 	Warning string `json:"warning,omitempty"`
 }
 
