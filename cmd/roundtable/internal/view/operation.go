@@ -274,7 +274,7 @@ func formatGroups(groups []group) (texts []string) {
 	return texts
 }
 
-// Rollout prints a warning unless every node has the overlay (the cluster-wide config.ini lines).
+// Rollout prints a warning unless every node runs with the overlay (the cluster-wide config.ini lines).
 func Rollout(w *term.Printer, c wire.ClusterConfig) {
 	switch r := c.Rollout; {
 	case r != nil && r.Discarded != "":

@@ -77,6 +77,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 }
 
 // holderLine describes the holder, but reports "unknown" if there is no leader and the last known lease has expired.
+// Without a leader, a member cannot know what happened after that lease.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if revokedByRecovery(l) {
