@@ -148,7 +148,7 @@ file, first delete that file from jobs.d on every member. Needs the admin role.`
 	return cmd
 }
 
-// changeJob is like change, but on a timeout it suggests "job list".
+// changeJob is like change, but after a timeout or cancellation it suggests "job list".
 func changeJob[T any](ctx context.Context, con *console, send request[T], render func(*term.Printer, T)) error {
 	return explainUnconfirmed(get(ctx, con, send, render), "roundtable job list")
 }

@@ -31,7 +31,7 @@ func (d *document) finish(w io.Writer, format string, failure *wire.Error) error
 		return writeDocument(w, format, d.buffered)
 	}
 	if d.buffered == nil {
-		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // cannot fail
+		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // cannot fail: only strings
 		return writeRecord(w, format, body)
 	}
 	field, _ := json.Marshal(failure)

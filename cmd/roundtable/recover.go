@@ -87,7 +87,8 @@ manager again. It joins as a new member. For the founder, first set manager.join
 	return c
 }
 
-// recoverCluster shows the surviving member's state, verifies that the lost members are off, and runs the recovery.
+// recoverCluster shows the surviving member's state, checks that no lost member answers, has the user confirm that they
+// are off, and runs the recovery.
 func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *manager.Recovery, o recoverOptions) error {
 	self, lost := conf.Manager.ID, o.lost
 	printSurvivor(con, self, r)
