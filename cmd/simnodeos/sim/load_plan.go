@@ -217,7 +217,7 @@ const (
 	markHistory         = "state_history_write_exception"
 )
 
-// ownSite is the source location for messages that do not imitate nodeos.
+// ownSite is the source location for the stand-in's own messages.
 var ownSite = site{"simnodeos", 1, "load"}
 
 var (

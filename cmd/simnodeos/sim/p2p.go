@@ -216,7 +216,7 @@ func (n *network) peers() []*peer {
 	return out
 }
 
-// disconnect drops a peer and forgets its address. It returns false if connect never added that address.
+// disconnect drops a peer and forgets its address. It returns false if the address is not in n.wanted.
 func (n *network) disconnect(address string) bool {
 	n.mu.Lock()
 	w, ok := n.wanted[address]

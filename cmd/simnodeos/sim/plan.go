@@ -150,7 +150,7 @@ func (s situation) obstacle() *obstacle {
 }
 
 // announcesUnsigned reports whether to log "Starting block" for a slot that the node will not sign (B17, B26). prompted
-// means that an event, not the timer, caused the decision: the node has started, was resumed, or has a new head.
+// means that something besides time has changed: the node has started, was resumed, or has a new head.
 func (s situation) announcesUnsigned(prompted bool) bool {
 	age := s.now.Sub(slotStart(s.head.slot))
 	switch {

@@ -94,7 +94,7 @@ func (p *production) step() {
 	p.log.returned(d.num(), err == nil) // logged after the start of the next block (B7)
 }
 
-// planNextSlot plans the next slot and acts on the plan. prompted is set if an event, not the timer, caused the call.
+// planNextSlot plans the next slot and acts on the plan. See announcesUnsigned for the meaning of prompted.
 func (p *production) planNextSlot(prompted bool) {
 	s := p.situation()
 	next := s.plan()

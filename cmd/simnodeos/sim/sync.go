@@ -91,7 +91,7 @@ func (p *peer) serve(r request) {
 	p.send(msgEnd, endOfBlocks{Last: num, Head: best.num})
 }
 
-// handleEndOfBlocks requests more blocks, or resends our handshake once synced.
+// handleEndOfBlocks requests more blocks, or else resends our handshake to compare heads again.
 func (p *peer) handleEndOfBlocks(e endOfBlocks) {
 	p.mu.Lock()
 	wasSyncing := p.asked

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Production pauses while no votes arrive from our own finalizers, or from any of the others (B15).
+// Production pauses while blocks get no votes from our own finalizers, or none from any of the others (B15).
 
 // A block that arrives within voteGrace of the last vote counts as voted on.
 const voteGrace = time.Second
