@@ -55,7 +55,8 @@ func localHome(cl *client.Client) string {
 	return ""
 }
 
-// withClusterName makes a command first print the name of its home's cluster. Commands built with remote already do so.
+// withClusterName makes a command first print the name of its home's cluster. Commands built with remote print the
+// cluster's name before a change or a prompt.
 func withClusterName(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) { printClusterOf(machineOf(cmd), homeOf(cmd)) }
 	return cmd

@@ -122,7 +122,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	return errors.Join(err, con.showValue(result, result.print))
 }
 
-// importRequestTimeout applies to each request to a store or the local manager.
+// importRequestTimeout limits a query to a store, or the request for the local manager's status.
 const importRequestTimeout = 10 * time.Second
 
 // keyMayOpenRepository returns false only if the repository is known to be missing or to use a different key.
