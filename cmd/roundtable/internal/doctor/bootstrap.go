@@ -13,8 +13,8 @@ import (
 )
 
 // CheckBootstrap fails if a new manager would stop a node that has data, only to install a local file that is
-// unreadable, truncated or not a snapshot. It also fails if the check is inconclusive. A file that was already applied
-// need not exist.
+// unreadable, truncated or does not start like a snapshot. It also fails if the check is inconclusive. A file that was
+// already applied need not exist.
 func CheckBootstrap(c *config.Config) error {
 	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {

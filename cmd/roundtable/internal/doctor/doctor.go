@@ -1,8 +1,9 @@
 // Package doctor checks whether a host and a manager's home are ready for use, either before the first startup or while
 // a manager is running. Where possible, it reuses the checks that the manager, init and attach run.
 //
-// It modifies no existing file in the home and nothing in the cluster. While the node is running, it neither binds a
-// port nor starts a nodeos. Read this file first: Examine lists the checks in order.
+// It modifies no existing file in the home and nothing in the cluster. While the node is running, it binds none of the
+// member's ports, and starts nodeos only to test the binary on a temporary chain. Read this file first: Examine lists
+// the checks in order.
 package doctor
 
 import (
