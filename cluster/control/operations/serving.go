@@ -73,7 +73,7 @@ func (p *planView) acceptsLoss(id string) bool {
 	return p.snapshotConsent
 }
 
-// costOfPlan describes what scheduled backups would interrupt, if every relay that could make them has a unique
+// costOfPlan describes what scheduled backups would interrupt, if every member that could make them has a unique
 // capability; otherwise "". It ignores which relays are in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
