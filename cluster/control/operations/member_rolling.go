@@ -103,7 +103,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		config = j.roll.Configs[c.id]
 	case j.step == fsm.StepUndo:
 		tag, config = want.Tag, want.Config
-	default: // a plain restart also applies changes that this member missed while it was down
+	default: // a plain restart also corrects a version or configuration left wrong while this member was away
 		if !runsWrong(want, fsm.Runs{Tag: view.Runs, Config: view.Config}) {
 			o, _ := s.Operation(j.op)
 			started := c.node.View().Started

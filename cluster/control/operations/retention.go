@@ -106,7 +106,7 @@ const (
 
 func (*sweepController) Name() string { return "sweep" }
 
-// Reconcile starts a sweep for the repositories that planSweep returns.
+// Reconcile starts a sweep for one of the repositories that planSweep returns.
 func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if len(s.Backups) == 0 || c.clockProblem() != "" {
 		return retentionInterval, nil

@@ -42,7 +42,7 @@ type rollPlan struct {
 // planRolling decides the next step of a rolling operation. It depends only on its input, so every leader makes the
 // same decision:
 //
-//   - A step lasts until all its assigned members have finished or its deadline has passed.
+//   - A step assigned to members lasts until all of them have finished or its deadline has passed.
 //   - The next member starts as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
 //     candidate. Before the holder's turn, production is handed over.
 //   - The last good node is changed only after a changed node has proved stable (rolling_stability.go), if

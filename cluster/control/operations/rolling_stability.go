@@ -54,7 +54,7 @@ func (p *rollPlan) earlierFailureReason() string {
 }
 
 // awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
-// there is none. Once under way, the upgrade would block the revert.
+// there is none. Once the upgrade stops nodes, no restart can begin until it ends.
 func (p *rollPlan) awaitedRevert() string {
 	idleSince := max(p.lastPartEnded(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
@@ -157,7 +157,7 @@ func (p *rollPlan) mayFixHalt() bool {
 // worthProtecting reports whether the operation would change a good node, and so should wait for another node to prove
 // stable. Waiting gains nothing if the target is itself broken, or if the chain has halted.
 func (p *rollPlan) worthProtecting(target string) bool {
-	reported := p.peers[target].Report // any running node counts as good, so a brief overload does not end the wait
+	reported := p.peers[target].Report // a running node counts as good, so a brief overload does not end the wait
 	good := reported.Node == "running" && !p.down(target) && !reported.Stability.Failing()
 	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.mayFixHalt()
 }
