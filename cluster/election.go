@@ -138,8 +138,8 @@ func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	return asked, voters
 }
 
-// supportsMotions reports whether a member understands motions [L15]; an older version would close the stream. The
-// incarnations must match, because a member may have restarted with an older version since it was recorded.
+// supportsMotions reports whether a member may be sent the requests of [L15]; an older version would close the stream.
+// The incarnations must match, because a member may have restarted with an older version since it was recorded.
 func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	n, heard := c.gossip.node(id)
 	m, recorded := s.Members[id]

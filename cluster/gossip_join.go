@@ -14,7 +14,7 @@ import (
 )
 
 // join keeps trying to reach other managers: it contacts configured addresses where none is known, and known managers
-// that are silent. Known addresses are saved in a file, so that the founder, which has no join addresses, finds the
+// that are silent. Known addresses are saved in a file, so that a founder without join addresses finds the
 // others after a restart.
 func (g *gossip) join(ctx context.Context) {
 	wait := rejoinInterval / 4

@@ -177,7 +177,7 @@ func (r *Recovery) Done(lost []string) bool {
 // The steps, in order. An interrupted recovery can be repeated from the beginning.
 const (
 	stepCopy     = "copy"     // copy the original folder
-	stepGroup    = "group"    // set a new id, which locks out the old members and keeps managers from starting
+	stepGroup    = "group"    // set a new id; from here on, old members are locked out and no manager starts on this home
 	stepSnapshot = "snapshot" // write the recovered state, with only this member in the configuration
 	stepFinish   = "finish"   // allow managers to start
 )

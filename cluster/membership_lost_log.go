@@ -112,7 +112,7 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 	return nil
 }
 
-// Consumer implements raft.Transport. It filters out vote requests while this member is filling, and all requests from
+// Consumer implements raft.Transport. It filters out vote requests while this member is filling, and requests from
 // members whose raft history has diverged.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
