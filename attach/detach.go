@@ -80,7 +80,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	return home, nil
 }
 
-// undoPreparation undoes an attach that never stopped the old node.
+// undoPreparation undoes an attach that left the old node running, or was rolled back to it.
 func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	ctx = context.WithoutCancel(ctx)
 	if state, _ := m.state(ctx); m.oldSigns && state.holder() != "" {

@@ -59,7 +59,7 @@ type Plan struct {
 	Env            map[string]string // node.env; the values may be secret
 	CPU            string            // node.cpu
 
-	keptAPIAddress string // the old API address, if nodeos still serves its original APIs there
+	keptAPIAddress string // the old API address, if nodeos keeps serving only its original APIs there
 	record         *Record
 	service        map[string]string // unit files by path relative to /etc; nil unless systemd runs the manager
 	unit           service           // the service that those files define

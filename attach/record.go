@@ -44,7 +44,7 @@ type Record struct {
 	Member   string `json:"member"`
 	Home     string `json:"home"`
 	Founded  bool   `json:"founded"`  // this member founded the cluster
-	Produced bool   `json:"produced"` // the old node was the active producer
+	Produced bool   `json:"produced"` // the old node was the active signer for its accounts, scheduled or not
 	Paused   bool   `json:"paused"`   // it was paused through its API, and a restart would unpause it
 
 	PID    int    `json:"pid"` // of the old node

@@ -120,8 +120,8 @@ func loginEnv(uid int) string {
 	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
 }
 
-// withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, because that user could not run those
-// tools.
+// withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, because that user could not make the
+// switch.
 func withoutSwitchTo(uid int, line string) string {
 	name := regexp.QuoteMeta(userName(uid))
 	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
