@@ -70,7 +70,7 @@ type takeover struct {
 	oldSince   time.Time        // when oldPID appeared
 	ownSince   time.Time        // since when only the manager's node has used the data
 	reason     string           // why this member is unfit
-	reasonAt   time.Time        // when reason last changed
+	reasonAt   time.Time        // when reason last changed, or the node was last neither running nor failed
 	production *productionCheck // nil before the cluster has taken over
 }
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/node/running"
 )
 
-// tuner compares the old node's tuning (limits, priorities, CPU affinity) with what the new node would inherit. Each
+// tuner compares the old node's tuning (limits, priorities, CPU affinity) with what the new node would inherit. A
 // difference either becomes a unit directive or is reported as lost.
 type tuner struct {
 	instance   instance.Name
