@@ -42,7 +42,7 @@ type file struct {
 	Inode uint64       `json:"inode,omitempty"`
 	Size  int64        `json:"size,omitempty"`
 	Shift segmentShift `json:"shift,omitempty"` // determines the segment size
-	First int64        `json:"first,omitempty"` // table index of its first segment; the others follow
+	First int64        `json:"first,omitempty"` // index of its first table entry; the others follow
 }
 
 func (f *file) count() int64 { return f.Shift.count(f.Size) }

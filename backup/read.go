@@ -71,7 +71,7 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 	return nil
 }
 
-// segment returns a segment's entry. It reuses entry i of a base backup if that matches, or else packs the segment.
+// segment returns a segment's entry. It reuses entry i of a candidate if that matches, or else packs the segment.
 func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candidates []candidate, i int64) (entry, error) {
 	s := sumOf(segment)
 	for _, candidate := range candidates {
