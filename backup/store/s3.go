@@ -79,7 +79,7 @@ type s3Bucket struct {
 	choosing    chan struct{} // serializes the test writes in chooseGuard
 	probePrefix string        // name prefix of the test objects
 
-	leftMarker atomic.Bool // the last deletion left a delete marker
+	leftMarker atomic.Bool // the last deletion only hid its object behind a delete marker
 }
 
 func (b *s3Bucket) read(ctx context.Context, name string) (io.ReadCloser, int64, error) {
