@@ -51,7 +51,7 @@ func (p item) compare(o item) int {
 }
 
 // Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares the objects
-// of a backup in Keep.Keep that has no manifest yet. A backup in neither list is spared if it has a manifest or is
+// of a backup in Keep.Keep that has no manifest yet. A backup in neither list is spared if it is committed or is
 // younger than Keep.Grace.
 //
 // If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting only
