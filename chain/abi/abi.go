@@ -23,8 +23,8 @@ var errNoType = errors.New("the ABI has no such type")
 
 // Parse reads an ABI in the binary form of setabi and get_raw_abi. It keeps no reference to binary.
 //
-// An undefined or circular type is not an error here; only the conversions that reach it fail. If two definitions have
-// the same name, the first wins.
+// An undefined type, or one defined only in terms of itself, is not an error here; only the conversions that reach it
+// fail. If two definitions have the same name, the first wins.
 func Parse(binary []byte) (*ABI, error) {
 	def, err := readDefinition(&reader{data: binary})
 	if err != nil {
