@@ -83,7 +83,7 @@ func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 // advance counts the windows that end at or before slot last.
 func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 	if _, following := c.signed(c.head, c.head); !following {
-		return // the node may still receive the older blocks
+		return // the node may still report the older blocks
 	}
 	for counted := 0; counted < tallyBatchSize && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
 		first := t.count.Next

@@ -237,7 +237,7 @@ func (m *Manager) Candidates() []Candidate {
 	return Rank(s, m.cluster.Peers(), m.now(), false)
 }
 
-// Run runs the controllers common to all members until ctx ends, and waits for them.
+// Run runs this member's controllers, except the leader's, until ctx ends, and waits for them.
 func (m *Manager) Run(ctx context.Context) {
 	if !capability.Has[capability.Insister](m.cluster) {
 		m.log.Warn("the cluster has no Insist method: a leader change or a hung disk on the leader will cost more slots")

@@ -26,8 +26,8 @@ type FinalizerChecker interface {
 }
 
 const (
-	checkInterval     = time.Hour        // while the check passes
-	recheckInterval   = 15 * time.Second // while the check fails, so that a fix is noticed soon
+	checkInterval     = time.Hour        // while the check finds no problem
+	recheckInterval   = 15 * time.Second // while it finds any problem, so that a fix is noticed soon
 	checkRetryDelay   = 3 * time.Second  // after an inconclusive check
 	checkOverdueAfter = 30 * time.Second // a check this late is reported as unknown
 	maxHeadAgeSlots   = 6                // a node with an older head may have stale chain state

@@ -24,7 +24,7 @@ const (
 	transferPollInterval = 200 * time.Millisecond // interval for polling the policy
 	transferResendDelay  = 4 * time.Second        // delay before resending an accepted but ineffective transaction
 	transferRetryDelay   = time.Second            // delay after a refused transaction
-	maxRefusals          = 3                      // refusals before this member gives up
+	maxRefusals          = 3                      // refusals before this member stops sending
 	// finalityStallTimeout is how long finality may stall before a transfer is abandoned. It is longer than one missed
 	// window.
 	finalityStallTimeout = 8 * time.Second
@@ -153,8 +153,8 @@ func (p *keyTransfer) votes(ctx context.Context) Votes {
 	return p.node.View().Votes
 }
 
-// send activates a successor's key if an attempt is due. It fails only if there is no successor, or no member can send
-// the transaction.
+// send activates a successor's key if an attempt is due. It fails only if there is no successor, or no member is going
+// to send the transaction.
 func (p *keyTransfer) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)

@@ -23,7 +23,7 @@ type voteTracker struct {
 	setup        finalizerSetup
 	keyTransfers atomic.Int32 // calls of PassKey in progress for this member
 
-	wentBack atomic.Bool // this host was restored from a VM snapshot
+	wentBack atomic.Bool // a restore was detected, and voting is not yet safe (finalizer_went_back.go)
 	timeline notify.Value[health.Timeline]
 }
 

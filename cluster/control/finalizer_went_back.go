@@ -14,7 +14,7 @@ import (
 	"roundtable/logkey"
 )
 
-// A host that is restored from a VM snapshot has an old safety.dat, so its node may contradict votes that it has
+// A host that is restored from an image has an old safety.dat, so its node may contradict votes that it has
 // forgotten (docs/design/nodeos.md, fact 38). Those votes were for blocks from before the restore. Once a later block
 // is final on its chain, the node can only vote for descendants of that block, and the old votes no longer matter
 // (fact 68).
@@ -156,8 +156,8 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	return ""
 }
 
-// timelineReport reports the uptime of this member and of one peer. The peer changes each second, since not all fit in
-// one report.
+// timelineReport reports this member's uptime, and when one peer's previous uptime ended. The peer changes each second,
+// since not all fit in one report.
 func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
 	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
 	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })

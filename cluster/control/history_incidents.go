@@ -33,7 +33,7 @@ type incidents struct {
 	mu               sync.Mutex
 	leader           string
 	last             time.Time // when a leader was last known here
-	previousLeaderAt time.Time // when the previous leader was last known here; zero if there was none
+	previousLeaderAt time.Time // when the previous leader was last known here; zero: not since startup
 	began            time.Time // when the current leader was first known here
 	pending          []fsm.NoteIncident
 }
