@@ -26,6 +26,7 @@ type record struct {
 	more   bool // this line continues a message
 }
 
+// sidecarLogLine is a line of sidecar output, with secrets masked.
 type sidecarLogLine struct{ name, text string }
 
 // write joins lines into messages and passes them to slog, where it may block.

@@ -82,7 +82,8 @@ func (v *View) Lag(now time.Time) time.Duration {
 // match it, or recent slots were empty and may have been reassigned to another producer.
 func (v *View) scheduleOutdated(now time.Time) bool {
 	names, lag := v.Schedule.Names(), v.Lag(now)
-	if len(names) == 0 || lag > maxLiveBlockAge { // the node is syncing, or the schedule belongs to a newer head
+	// With an old head, the node is syncing, or the schedule was already requested when the head was more recent.
+	if len(names) == 0 || lag > maxLiveBlockAge {
 		return false
 	}
 	return names[v.Head.Slot.Owner(len(names))] != v.HeadProducer || lag > 2*chain.SlotMillis*time.Millisecond
