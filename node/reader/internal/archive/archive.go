@@ -4,8 +4,8 @@
 // chain.go and finality.go decide whether it is final, on an abandoned fork or after a gap. Every 100 final blocks
 // become a bundle in the spool, a local upload queue (spool.go), and are uploaded when the store is reachable
 // (upload.go). One-block files and forked blocks go from the journal straight to the store. search.go fills gaps from
-// the store. source.go serves clients from the journal, the spool and the store, through a bundle cache called the
-// shelf (shelf.go).
+// the store. source.go serves clients from the journal, the spool and the store, and keeps the bundles they read in a
+// cache called the shelf (shelf.go).
 //
 // The store is not trusted: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive

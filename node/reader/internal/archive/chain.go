@@ -46,7 +46,7 @@ type chain struct {
 	tip     block.Header        // the highest final block
 	have    ranges              // the final blocks: in the journal, or bundled
 	bundled ranges              // the final blocks in the spool or in the store
-	edges   map[uint32]block.ID // ids of the final blocks at the boundaries of the bundled ranges
+	edges   map[uint32]block.ID // ids of the final blocks at and next to the ends of the bundled ranges
 
 	startSearched bool // the store has been searched for blocks before ours
 

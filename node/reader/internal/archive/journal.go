@@ -99,7 +99,7 @@ func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error
 		_, err = j.file.WriteAt(payload, e.at.Offset+int64(headerSize))
 	}
 	if err != nil {
-		_ = j.file.Truncate(e.at.Offset) // best effort; the next record overwrites any leftovers
+		_ = j.file.Truncate(e.at.Offset) // only to free the space; the next record overwrites any leftovers
 		return nil, err
 	}
 	if j.end = j.after(e); j.end.Segment != e.at.Segment {

@@ -31,7 +31,7 @@ type Listing struct {
 	Found []Range  // the block ranges they cover
 	Empty []uint32 // the base block numbers of empty bundles
 
-	large map[uint32]int64 // sizes by base block; only those above minTransfer, as there can be millions
+	large map[uint32]int64 // sizes by base block; only those above minTransfer, as there can be millions of others
 }
 
 // File returns the bundle containing a block, for a Prefetcher. Small sizes are rounded up to minTransfer.
