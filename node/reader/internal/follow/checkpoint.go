@@ -184,7 +184,7 @@ func (f Folder) removeState() error {
 	return nil
 }
 
-// deleteBefore deletes the lower-numbered pieces, but never the newest, to which nodeos writes.
+// deleteBefore deletes the lower-numbered pieces, but never the newest, which the link points to.
 func (f Folder) deleteBefore(piece uint64) error {
 	numbers, err := f.pieces()
 	for i, number := range numbers {
