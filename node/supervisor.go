@@ -46,7 +46,7 @@ const (
 // Config configures a Supervisor. ConfigDir, DataDir and Pipeline are required, as are either Ready or Client, and
 // either Program or Path.
 type Config struct {
-	ConfigDir string // must contain config.ini at startup, or nodeos creates one that listens on 0.0.0.0
+	ConfigDir string // must contain config.ini at each start, or nodeos creates one that listens on 0.0.0.0
 	DataDir   string // locked by New
 
 	// Program selects the program before each start, including restarts after a crash. An error, or arguments that
@@ -133,7 +133,7 @@ type Supervisor struct {
 // order is the latest request to start, stop or restart the node.
 type order struct {
 	seq     uint64   // sequence number
-	restart uint64   // number of Restart calls
+	restart uint64   // number of restarts requested by Restart or Cycle
 	up      bool     // the node should be running
 	args    []string // for the next start only
 }

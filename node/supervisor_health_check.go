@@ -126,7 +126,7 @@ type ProveConfig struct {
 
 // Prove waits until the node passes the health check. If ctx ends first, the error wraps ctx.Err() and says what was
 // missing. The caller must ensure that the responding process is the right one, which is guaranteed once
-// Supervisor.Start or Restart returns.
+// Supervisor.Start or Restart succeeds.
 func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now

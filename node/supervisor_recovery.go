@@ -47,7 +47,7 @@ type plan struct {
 	replay bool
 }
 
-// takeArgs moves a start request's one-off arguments into the plan.
+// takeArgs moves a start or restart request's one-off arguments into the plan.
 func (s *Supervisor) takeArgs(o order, p *plan) {
 	if len(o.args) == 0 {
 		return
@@ -150,7 +150,7 @@ func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 	s.markDown(ctx, seq, exit, text+": "+exit.String())
 }
 
-// markDown marks the node as failed and waits for a start or stop request newer than seq.
+// markDown marks the node as failed and waits for a start, stop or restart request newer than seq.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
 	s.set(func(st *Status) { st.State, st.servedSeq, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
 	s.idle(ctx, seq, 0)
