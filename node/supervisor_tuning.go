@@ -22,8 +22,8 @@ func (t Tuning) withDefaults() Tuning {
 	return t
 }
 
-// Tune replaces the whole tuning; zero fields get their defaults. A shutdown or restart delay in progress keeps its old
-// values.
+// Tune replaces the whole tuning; zero fields get their defaults. A shutdown or a restart delay in progress keeps its
+// old values.
 func (s *Supervisor) Tune(t Tuning) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

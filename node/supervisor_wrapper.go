@@ -6,7 +6,7 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 )
 
-// wrapperBypass is a child process that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
+// wrapperBypass is a nodeProcess that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
 // wrappers, but a keeper from an older release may not.
 type wrapperBypass struct {
 	nodeProcess
