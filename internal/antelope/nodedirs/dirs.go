@@ -122,7 +122,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 // Folders lists the folders set by options, each after its base. It omits Data and Config.
 func (d Dirs) Folders() []Folder { return slices.Clone(d.optionFolders) }
 
-// Monitored lists the folders that nodeos writes to. nodeos shuts down when any of their disks is nearly full.
+// Monitored lists the folders that nodeos fills. nodeos shuts down when any of their disks is nearly full.
 func (d Dirs) Monitored() []string {
 	dirs := []string{d.Data, d.Blocks, d.State, d.Snapshots}
 	if d.writesHistory {
