@@ -3,7 +3,7 @@
 // relay's full block log. A snapshot is compatible ("fits") if nodeos can resume from it without losing blocks from
 // these logs or leaving a gap.
 //
-// The package only reads. Start with history.go; read.go inspects a node's files.
+// Except for DropBadIndexes, the package only reads. Start with history.go; read.go inspects a node's files.
 package nodehistory
 
 import (
