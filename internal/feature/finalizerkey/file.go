@@ -37,7 +37,7 @@ type Public struct {
 	Key   string `json:"key"`
 	Proof string `json:"proof"`
 
-	Separate bool `json:"separate,omitempty"` // the key is in File rather than in the template
+	Separate bool `json:"separate,omitempty"` // the key was written to File rather than to the template
 }
 
 func (p Public) save(home string) error {
