@@ -14,7 +14,8 @@ import (
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
 type Executor interface {
 	// Execute returns once all work has stopped, which must be soon after ctx is canceled. After cancellation, the
-	// runner replaces any result other than EndFinal with its own, and appends Text to the reason for the cancellation.
+	// runner replaces any result other than EndFinal with its own. Unless the manager is stopping, it appends Text to
+	// the reason for the cancellation.
 	Execute(ctx context.Context, a Attempt) Result
 }
 
