@@ -14,7 +14,7 @@ import (
 
 // choose returns the member for a job's next attempt, or why there is none. needs is a block that must be irreversible
 // on that member's node. For a worker job it returns nil, since workers claim their attempts, and only checks that a
-// worker is connected.
+// worker is connected and no limit is reached.
 func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
 	if j.Spec.Kind == fsm.JobWorker {
 		if len(l.workers(j)) == 0 {
@@ -186,7 +186,7 @@ func jobsInFairOrder(s *fsm.State) []fsm.Job {
 	return jobs
 }
 
-// lastServed returns the time of a job's last recorded attempt. Skipped firings do not count.
+// lastServed returns the time of a job's last recorded attempt. Firings skipped without an attempt do not count.
 func lastServed(j fsm.Job) int64 {
 	last := max(j.Succeeded, j.Swept)
 	for _, r := range j.Results {
