@@ -32,8 +32,8 @@ func Covers(p health.Peer, other health.Report) bool {
 	return InService(p) && other.Offer.Missing(p.Report.Offer) == "" && p.Report.Head.Slot+MaxHeadAge >= other.Head.Slot
 }
 
-// Unique returns a capability of the given relay that no other relay has, counting relays that are out of service. It
-// returns "" if another relay has all of its capabilities, or if there is no other relay.
+// Unique returns a capability, or a pair of them, that only the given relay has, counting relays that are out of
+// service. It returns "" if another relay has all of its capabilities, or if there is no other relay.
 func Unique(s *fsm.State, peers map[string]health.Peer, id string) string {
 	var missing []string
 	for _, other := range s.MemberIDs() {
