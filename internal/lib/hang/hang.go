@@ -87,7 +87,7 @@ type Limits struct {
 type Detector struct {
 	Limits
 	group                           int
-	began, lastProgress, lastActive time.Time // a log line or progress updates both; CPU use updates only lastActive
+	began, lastProgress, lastActive time.Time // progress updates the last two; CPU use updates only lastActive
 	sampled                         time.Time
 	seen                            Workload
 }
