@@ -23,8 +23,8 @@ type reconnectWatch struct {
 	lastSeen map[string]time.Time
 }
 
-// interrupt records that the node is not serving, which pauses the wait. The wait restarts only if the node has halted,
-// so that a node that keeps falling behind cannot block other relays' operations forever.
+// interrupt records that the node is not serving, which pauses a wait in progress. That wait restarts only if the node
+// has halted, so that a node that keeps falling behind cannot block other relays' operations forever.
 func (w *reconnectWatch) interrupt(halted bool) {
 	w.lastTick = time.Time{}
 	if halted || w.returned {

@@ -39,8 +39,8 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 const firstVersionWithSummary = 10
 
 // rulesAgree reports whether the other members agree with our retention rules. A member that is down is judged by its
-// last report. If there is none, another member's agreement suffices, so that a dead host cannot cause the store to
-// fill up.
+// last report. If there is none, another member must confirm the rules. That suffices, so that a dead host cannot cause
+// the store to fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
 	anyUnreported, confirmed := false, false
 	for _, p := range others {

@@ -15,7 +15,7 @@ import (
 // timelineName is the file in the home that stores the timeline.Record.
 const timelineName = "timeline.json"
 
-// timelineFeature detects that this host, including its safety.dat, was restored from a VM snapshot.
+// timelineFeature detects that this host, including its safety.dat, was restored from an image or VM snapshot.
 func (m *manager) timelineFeature() feature {
 	path := filepath.Join(m.cfg.Manager.Home, timelineName)
 	save := func(record []byte) error { return durable.Write(path, record) }
