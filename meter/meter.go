@@ -54,7 +54,7 @@ type Distribution struct {
 	Sum    time.Duration   `json:"sum"`
 }
 
-// Read returns a snapshot. Count agrees with Counts, but Sum may include a duration that is not counted yet.
+// Read returns a snapshot. Count agrees with Counts, but Sum may not yet include a duration that they count.
 func (h *Histogram) Read() Distribution {
 	d := Distribution{Bounds: h.bounds, Counts: make([]uint64, len(h.counts)), Sum: time.Duration(h.sum.Load())}
 	for i := range h.counts {
