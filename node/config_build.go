@@ -30,7 +30,7 @@ type Settings struct {
 	Args     []string
 
 	HTTP      string // http-server-address, host:port on a loopback address; required
-	P2P       string // host:port replacing one p2p-listen-endpoint of the template; "" replaces none
+	P2P       string // host:port of a p2p-listen-endpoint, replacing at most one of the template's; "" keeps them all
 	AgentName string // "" keeps the template's value
 	Peers     []string
 	Producers []string // replaces the template's producers; empty for an observer

@@ -162,8 +162,8 @@ func waitForSpace(why func() string) holdCondition {
 		"; it restarts when there is enough space", why, nil}
 }
 
-// hold keeps the node down until the condition clears or a new order (a start or stop request) arrives. Waiting does
-// not use up the crash budget, and the node restarts automatically afterwards.
+// hold keeps the node down until the condition clears or a new order (a start, stop or restart request) arrives.
+// Waiting does not use up the crash budget, and the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 	s.mu.Lock()
 	seq := s.status.servedSeq // an order placed in the meantime takes effect immediately
