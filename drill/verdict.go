@@ -22,7 +22,7 @@ type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
 	CostlyFailovers int      `json:"costly_failovers,omitempty"`
-	RestlessRuns    []int    `json:"restless_runs,omitempty"` // runs in which stalls prevented a steady state
+	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls prevented a steady state before the fault
 	Causes          []string `json:"causes,omitempty"`        // the stalls that could have caused a missed slot
 }
 
