@@ -82,7 +82,7 @@ type PatchCluster struct {
 	Maintenance *bool     `json:"maintenance,omitempty"`
 	Overlay     *string   `json:"overlay,omitempty"`   // version 3
 	TakeOver    *bool     `json:"take_over,omitempty"` // version 3
-	// Until is the end of maintenance, in Unix ms; 0: indefinite. Since version 5.
+	// Until is when the maintenance that this patch turns on ends, in Unix ms; 0: indefinite. Since version 5.
 	Until int64 `json:"maintenance_until,omitempty"`
 	// ChainID binds the cluster to another chain, and discards the state of the previous chain. Since version 6.
 	ChainID *string `json:"chain_id,omitempty"`

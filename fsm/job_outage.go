@@ -58,7 +58,7 @@ func (s *State) completeUntil() int64 {
 			}
 		}
 	}
-	if at > s.Continuity.At+2*inclusionWindow { // too long after a confirmation, so the clock was wrong
+	if at > s.Continuity.At+2*inclusionWindow { // confirmations are more frequent, so the clock was wrong
 		return s.Continuity.At
 	}
 	return at
