@@ -73,7 +73,7 @@ type SetMember struct {
 	NoFailover  *bool  `json:"nofailover,omitempty"`
 	Maintenance *bool  `json:"maintenance,omitempty"`
 	Nonvoter    *bool  `json:"nonvoter,omitempty"` // version 2; refused for the last member with a vote
-	// Until is when maintenance ends, in Unix ms; 0: indefinite. Since version 5.
+	// Until is when the maintenance that this command turns on ends, in Unix ms; 0: indefinite. Since version 5.
 	Until  int64 `json:"maintenance_until,omitempty"`
 	Paused *bool `json:"paused,omitempty"` // version 5
 }

@@ -47,7 +47,7 @@ type Step struct {
 	Name     string `json:"name"`
 	Assignee string `json:"assignee"`        // member id; "" means the leader
 	Since    int64  `json:"since"`           // Unix ms
-	Parts    []Part `json:"parts,omitempty"` // one per member in a rolling operation; empty if the leader performs it
+	Parts    []Part `json:"parts,omitempty"` // one per member that performs the step; empty if the leader does
 }
 
 // The kinds of operations, and the steps of a handoff in their order (docs/design/lease.md, "Handoff").

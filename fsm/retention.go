@@ -47,7 +47,7 @@ const (
 	classWarning
 	classFailover
 	classOutage
-	classReturn // member.back; retained only with its member.lost
+	classReturn // member.back; retained only with its member.lost or failover
 	classMissed
 )
 

@@ -15,8 +15,8 @@ const (
 	KindRollout = "rollout" // with a different config.ini
 )
 
-// The steps of rolling operations, after the initial StepValidate. A step is performed by the leader, or concurrently
-// by the members named in its parts.
+// The steps of rolling operations. StepValidate comes first, after any StepQueued. A step is performed by the leader,
+// or concurrently by the members named in its parts.
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified

@@ -48,7 +48,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
 		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
-			r.Overlaid = s.Cluster.Overlaid // left at 0 if this rollout applies an earlier config.ini overlay
+			r.Overlaid = s.Cluster.Overlaid // left at 0 for an earlier overlay, which proves nothing about this one
 		}
 	}
 	if u := r.Upgrade; u != nil {

@@ -73,7 +73,7 @@ type State struct {
 	Standstill Standstill  `json:"standstill,omitzero"` // the current or last pause for a local chain snapshot
 
 	// Entry version 8.
-	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the gap in the log from the last recovery or outage
+	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the log gap that the last recovery or outage may have left
 
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // last slot that an abandoned raft log may have leased [S15]

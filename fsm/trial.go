@@ -5,8 +5,8 @@ import "slices"
 // trialSince is the entry version that added Home.Trial.
 const trialSince = 10
 
-// Trial is an upgrade or reconfiguration that has yet to prove stable on a member's node. It begins when the member
-// finishes its step. A rollback restores the previous trial. Since version 10.
+// Trial is a new version, configuration or binary that has yet to prove stable on a member's node. It begins when the
+// member finishes its step. A rollback restores the previous trial. Since version 10.
 type Trial struct {
 	Operation uint64 `json:"operation"` // the operation that made the change; 0 if nothing is on trial
 	Since     int64  `json:"since"`     // Unix ms at which the member's step began
