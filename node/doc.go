@@ -4,7 +4,7 @@
 // It does not depend on raft, leases or other members and uses node/gate only to test a nodeos binary (CheckProgram).
 // It never unpauses a node: nodeos always starts paused (`-x`), and only a controller calls Client.Resume.
 // It moves a state directory aside rather than delete it, unless the state was never written or nodeos is about to
-// replay it. It never logs a private key.
+// replay it. It never deletes blocks, except to repair the end of the block log. It never logs a private key.
 //
 // Files are grouped by prefix:
 //

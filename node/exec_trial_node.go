@@ -43,9 +43,9 @@ const (
 // takes as long as nodeos needs, hours for a replay; when ctx ends, nodeos is killed. No process is left when Trial
 // returns. Like any run of nodeos, it modifies the data in Dir/data.
 //
-// Trial disables incoming p2p with an empty p2p-listen-endpoint (per Spring's net_plugin.cpp; not observed), because
-// max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low priority, so
-// that it does not take CPU time from a signing node.
+// Trial disables incoming p2p with an empty p2p-listen-endpoint (per Spring's net_plugin.cpp; not seen in a recorded
+// run), because max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low
+// priority, so that it does not take CPU time from a signing node.
 func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	info, _, err := cfg.run(ctx)
 	return info, err

@@ -68,7 +68,7 @@ func (e *WorkerError) Unwrap() error { return e.Err }
 // RunWorker runs one of Roundtable's own programs to completion, in a new process group that dies with this process. A
 // nonzero exit code yields a *WorkerError, as does a stdout line over 1 MiB, which Line does not receive. When ctx
 // ends, the worker gets SIGTERM, and after Patience its whole group gets SIGKILL. The error then wraps ctx.Err(),
-// unless the worker still succeeds.
+// but a worker that still succeeds yields no error.
 func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	fail := func(err error) error {
 		return &WorkerError{Path: cfg.Path, Text: err.Error(), Code: -1, Err: err}
