@@ -13,7 +13,8 @@ import (
 
 // leapLog derives a block's slot from Leap 5's log, whose announcements (`Starting block` lines) omit it [S13]. Leap
 // picks the first slot after both the current time and its head block's time. The announcement's timestamps bound the
-// current time, and other log lines report the head. See docs/design/nodeos.md. The gate's lock protects a leapLog.
+// current time, and the default logger reports the head. See docs/design/nodeos.md. The gate's lock protects a
+// leapLog.
 type leapLog struct {
 	active     bool        // the default logger has written a Leap 5 version line to stdout
 	head       chain.Block // a block on nodeos' current branch; zero if unknown
