@@ -55,7 +55,8 @@ const (
 	caughtUpBacklog = 1 << 20
 )
 
-// resyncPlanner decides when to restart the node after some of its deep-mind output was lost.
+// resyncPlanner decides when to restart the node after some of its deep-mind output was lost. The child cannot
+// use the rest until the node's next start.
 type resyncPlanner struct {
 	next time.Time // earliest time to restart; zero if no restart is needed
 }
