@@ -16,7 +16,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// keyFile is a signer that tracks changes to signer.key_file. An added key is used immediately. A removed key is
+// keyFile is a signer that tracks changes to signer.key_file. An added key is loaded immediately. A removed key is
 // retained until the chain shows that it is not needed, with a copy beside the file in case the manager restarts.
 //
 // One goroutine calls reload; all other methods are safe for concurrent use.
