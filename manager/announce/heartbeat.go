@@ -166,7 +166,8 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 	}
 }
 
-// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, which needs no body.
+// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, which needs no
+// agreement on a format.
 func (p *poster) ping(ctx context.Context, n config.Notify) (string, error) {
 	const key = "notify.heartbeat_file"
 	to, err := n.Heartbeat()

@@ -130,7 +130,7 @@ func (t *tracker) presumeQuorumAlert(in input) {
 	}
 }
 
-// addHistory adds the pending history lines to the list. It holds back lease moves until an outage is over.
+// addHistory adds the pending history lines to the list. It holds back losses until an outage is over.
 func (p *plan) addHistory() {
 	outage := p.inOutage(p.in.now)
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
