@@ -32,7 +32,7 @@ func (r *run) markMayRepeat(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 		if head, _, err := r.blockAt(ctx, info, restarted); err != nil || f.Trigger.Block > head {
 			return job, err
 		}
-		due = 0 // the gap in the log starts at the run's due block
+		due = 0 // the span of doubt starts at the run's due block
 	}
 	if due < restarted {
 		f.Trigger.MayRepeat = true
