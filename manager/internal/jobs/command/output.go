@@ -18,7 +18,7 @@ const (
 	maxTailBytes = 240      // their total size; the cluster state stores up to 300 bytes of a reason
 
 	// After floodSize bytes, output is throttled to floodRate bytes per second, so that it cannot hog the manager's
-	// CPU.
+	// CPU. A job with an output limit is not throttled.
 	floodSize, floodRate = 16 << 20, 1 << 20
 )
 
