@@ -56,7 +56,7 @@ func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
 
 // commit returns nil once c is in the log, through this request or an earlier one.
 func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
-	// An attempt's ID is the log index of the entry that started it. Once the state is past that index, a missing
+	// An attempt's ID is the log index of the entry that started it. Once the state has reached that index, a missing
 	// attempt has ended for good.
 	state, caughtUp := s.await(ctx, catchUpTimeout, func(state *fsm.State) bool { return state.Index >= c.Attempt })
 	if !caughtUp {
