@@ -241,7 +241,7 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 }
 
 // list returns a repository's backups and its unusable manifests. If idsOnly is true, it returns only IDs. A missing
-// repository is treated as empty, unless it is known to have existed.
+// repository is treated as empty, unless it is known to hold backups.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, idsOnly bool, report progressFunc,
 ) (all []backup.Info, unreadable []*worker.Failure, err error) {

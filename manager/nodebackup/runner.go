@@ -195,7 +195,7 @@ func (r *Runner) Check(
 	return r.backups.check(ctx, t, report)
 }
 
-// Sweep removes dropped backups and unreferenced data.
+// Sweep removes unreferenced data and the backups whose fate is FateDrop.
 func (r *Runner) Sweep(
 	ctx context.Context, t operations.BackupTask, fate func(id string) operations.Fate,
 	dropped func(ctx context.Context, id string) error, report func(percent int, text string),
