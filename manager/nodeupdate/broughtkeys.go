@@ -235,7 +235,8 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 }
 
 // AllowFinalizer extends ResetFinalizer: if no vote record was lost, it lets the node use the withheld keys, on the
-// operator's word that no other node has them. It rejects a key that is voting, or whose votes this node cannot see.
+// operator's word that no other node has them. It rejects a key that is seen voting, or whose votes this node cannot
+// see.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err

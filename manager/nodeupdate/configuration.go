@@ -208,7 +208,7 @@ type configIndex struct {
 	Adopted string `json:"adopted,omitempty"` // hash of the configuration for the next start
 	Before  string `json:"before,omitempty"`  // hash of the previous one
 	Refused string `json:"refused,omitempty"` // hash of one that the cluster records as failed on this member
-	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node ran with
+	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node came up with
 	Version string `json:"version,omitempty"` // tag of the previous version
 	Started string `json:"started,omitempty"` // tag of the version at the last start
 
