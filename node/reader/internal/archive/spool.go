@@ -192,7 +192,7 @@ func (a *Archive) encode(w io.Writer, entries ...*entry) (err error) {
 	return nil
 }
 
-// load reads a block from the journal. errBadRecord means that the entry has since been released or is damaged.
+// load reads a block from the journal. After errBadRecord, the entry is gone: it was released or damaged.
 func (a *Archive) load(e *entry) (*block.Block, error) {
 	a.mu.Lock()
 	cached := e.cached
