@@ -29,7 +29,7 @@ const (
 type fileOutput struct {
 	archive     *archive.Archive
 	dir         string
-	priorBlocks span // the final blocks that earlier runs left in dir
+	priorBlocks span // the final blocks of earlier runs that used dir
 	close       func()
 }
 
