@@ -23,7 +23,7 @@ type relayers struct {
 	open atomic.Int64
 
 	mu          sync.Mutex
-	disconnects map[uint32]time.Time // time of the last disconnect, keyed by the final block at that time
+	disconnects map[uint32]time.Time // time of the last disconnect, by the final block where a relayer left off
 }
 
 // recordDisconnect records that a relayer was sent every block up to final.
