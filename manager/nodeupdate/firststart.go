@@ -9,8 +9,8 @@ import (
 	"roundtable/node"
 )
 
-// A node that has never run gets the cluster's config.ini overlay without a rollout. That risks nothing, and the node
-// may need the overlay to start at all, for example to set its state size.
+// A node that has never come up gets the cluster's config.ini overlay without a rollout. That risks nothing, and the
+// node may need the overlay to start at all, for example to set its state size.
 
 // overlayTimeout is how long a joining member waits for the cluster's state before first starting its node.
 const overlayTimeout = 10 * time.Second
@@ -28,8 +28,9 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 	}
 }
 
-// applyFirstOverlay applies the cluster's overlay to a node that has never run, unless a rollout has already included
-// the node. The caller holds u.mu, and ensures that no process is using the adopted (currently selected) configuration.
+// applyFirstOverlay applies the cluster's overlay to a node that has never come up, unless a rollout has already
+// included the node. The caller holds u.mu, and ensures that no process is using the adopted (currently selected)
+// configuration.
 func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||

@@ -191,7 +191,7 @@ func (u *Updater) open() error {
 	}
 	u.rescueGeneratedKey()
 	local, b, err := u.read(overlay, previous, version{}) // a version's overlay is checked when the node starts
-	// If there is no previous configuration to fall back on, these checks instead keep the node from starting.
+	// If there is no previous configuration to fall back on, a key conflict instead keeps the node from starting.
 	if err == nil && previousErr == nil && local.hash() != u.configs.Adopted {
 		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local))
 	}
