@@ -25,7 +25,7 @@ import (
 
 const (
 	serviceInterval = 250 * time.Millisecond
-	// yieldDuration is how long a signing node gets no public requests after its main thread was too busy.
+	// yieldDuration is how long a node with a signing key gets no public requests after its main thread was too busy.
 	yieldDuration = 2 * time.Second
 	// adoptTimeout is how long to wait for the supervisor to adopt a running node.
 	adoptTimeout = time.Second
