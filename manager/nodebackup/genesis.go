@@ -30,8 +30,8 @@ func (v survey) genesisReplaced() bool {
 	return configured != "" && recorded != "" && configured != recorded
 }
 
-// recordGenesis records the genesis of a node that has started. A new genesis is recorded only after it has been passed
-// to nodeos.
+// recordGenesis records the genesis of a node that has started. A replacement genesis is recorded only after it has
+// been passed to nodeos.
 func (s *starter) recordGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()

@@ -19,8 +19,8 @@ const (
 	unpacking = "unpacking" // progress label
 )
 
-// transfer is one attempt to download, check and unpack a source, for [bootstrap] or for a restore. If disk space runs
-// short, it frees the part of the download that was already read.
+// transfer is one attempt to download, check and unpack a source, for [bootstrap] or for a restore. It stays within the
+// free disk space. If that runs short, it frees the part of the download that was already read.
 type transfer struct {
 	from    source.Source
 	options source.Options // run sets options.Room
