@@ -222,14 +222,23 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 	return 0, 0
 }
 
-// hasOtherUsersFiles reports whether a folder contains other users' files, which root can write only with
-// CAP_DAC_OVERRIDE.
+// hasOtherUsersFiles reports whether another user owns a folder, one of its parents or anything in it. Root can write
+// such files only with CAP_DAC_OVERRIDE.
 func hasOtherUsersFiles(dir string) bool {
-	found := false
-	_ = durable.Walk(nodedirs.Resolve(dir), func(_ string, info fs.FileInfo) error {
+	dir, found := nodedirs.Resolve(dir), false
+	check := func(_ string, info fs.FileInfo) error {
 		uid, _ := ownerOf(info)
-		found = found || uid != 0
+		if found = found || uid != 0; found {
+			return fs.SkipAll
+		}
 		return nil
+	}
+	_ = durable.Walk(dir, check)
+	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return nil //nolint:nilerr // a running node may delete files during the walk
+		}
+		return check(path, info)
 	})
 	return found
 }

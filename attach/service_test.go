@@ -300,3 +300,20 @@ func TestSystemdAcceptsTheAdditions(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// Root gets such files by unpacking an archive, because tar keeps their owners.
+func TestOtherUsersFilesAreFoundInsideRootsFolder(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give folders away")
+	}
+	data := t.TempDir()
+	blocks := filepath.Join(data, "blocks")
+	must(t, os.Mkdir(blocks, 0o755))
+	if hasOtherUsersFiles(data) {
+		t.Error("got true for a folder in which root owns everything, want false")
+	}
+	must(t, os.Chown(blocks, 1234, 1234))
+	if !hasOtherUsersFiles(data) {
+		t.Error("got false for a folder that contains another user's folder, want true")
+	}
+}
