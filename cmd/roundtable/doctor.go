@@ -39,7 +39,7 @@ checklist that is not set up is "missing", which never changes the exit code. A 
 not ok and counts the rest; a pipe or a file gets every check.
 
 Run it on every host. When run as root, it checks as the home's owner. It is safe on the holder: it
-starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys
+tests nodeos' configuration only while this member's node is down. Until the node is in sync, keys
 and permissions can only be checked through --chain-api.
 
 The exit code is 1 if a check failed, and with --strict also after a warning or a check that could
