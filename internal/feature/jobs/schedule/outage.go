@@ -19,7 +19,9 @@ const (
 
 // confirmLog keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and the delay
 // until the next check.
-func (l *leader) confirmLog(ctx context.Context, s *fsm.State, now time.Time, off bool) (ready bool, wait time.Duration) {
+func (l *leader) confirmLog(
+	ctx context.Context, s *fsm.State, now time.Time, off bool,
+) (ready bool, wait time.Duration) {
 	if len(s.Members) == 0 || s.Understood(fsm.ConfirmLog{}) != nil {
 		return true, confirmInterval
 	}

@@ -44,7 +44,7 @@ type Credentials struct {
 	Certificate *x509.Certificate // as verified by Config.TLS
 }
 
-// ErrNotReady, returned or wrapped by Authorize, means that it cannot check credentials. The client is told to retry.
+// ErrNotReady is returned or wrapped by Authorize if it cannot check credentials. The client is told to retry.
 var ErrNotReady = errors.New("this reader cannot check credentials now")
 
 // Limits bound what clients can use. Zero fields use their defaults.
