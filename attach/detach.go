@@ -268,7 +268,7 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 		return "", &Problem{"there is no other member that could continue producing", "omit --keep-production"}
 	case r.Step != Attached && m.oldSigns && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{
-			"the cluster is not producing, so there is no production to keep", "first repeat the attach to finish it",
+			"the cluster is not producing, so there is no production to keep", "run attach again to finish it first",
 		}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:
 		m.Say("no member holds the lease, and this command does not change that")
@@ -295,7 +295,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 		if stateErr = m.startManager(ctx); stateErr == nil {
 			stateErr = m.pollUntil(ctx, stopTimeout, "the member list", func(ctx context.Context) (_ string, err error) {
 				if state, err = m.state(ctx); err == nil && state.Members <= 1 {
-					return "the manager knows no other member yet", nil
+					return "the manager has not found any other member yet", nil
 				}
 				return "", err
 			})

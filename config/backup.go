@@ -43,7 +43,7 @@ type Backup struct {
 	// when to restore a backup if nodeos' database is dirty: `last` (if the host has no snapshot and cannot replay, or
 	// if local recovery is much slower), `first` (also instead of any replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
-	// how long the node of `roundtable backup verify --trial` may go without progress while it starts
+	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
 	// how long a chain snapshot may make no progress, such as while waiting for its block to become irreversible
 	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"`

@@ -212,7 +212,7 @@ func (c *programCheck) checkForkLines(pid int) {
 		if has, err := exeContains(pid, line); err != nil {
 			c.warn("it is unknown whether it logs %q: %v", strings.TrimSpace(line), err)
 		} else {
-			c.require(has, line, "to know a block's slot after a fork")
+			c.require(has, line, "to determine a block's slot after a fork")
 		}
 	}
 }

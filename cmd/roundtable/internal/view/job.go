@@ -97,7 +97,7 @@ func JobNext(j wire.Job, now time.Time) string {
 	case d.Every != "" || d.Cron != "" || d.After != "" || d.EveryBlocks != 0 || d.AtBlock != 0:
 		return "unknown"
 	case d.Range != nil:
-		return "with new blocks"
+		return "when new blocks arrive"
 	}
 	return "on request"
 }
