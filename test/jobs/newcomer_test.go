@@ -52,7 +52,7 @@ func TestNewcomer(t *testing.T) {
 	}
 	api, err := client.New(client.Config{Servers: servers})
 	box.Must(t, err)
-	if greeting := files.Read(t, output); !strings.Contains(greeting, killed+" ended: signal: killed") {
+	if greeting := files.Read(t, output); !strings.Contains(greeting, killed+" exited: signal: killed") {
 		t.Fatalf("%s was not killed:\n%s", killed, greeting)
 	}
 	var before uint64
