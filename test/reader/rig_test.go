@@ -74,8 +74,13 @@ func (r *rig) await(what string, so func(wire.Reader) bool) (s wire.Reader) {
 // awaitSeen waits until another member, which knows the reader from gossip, shows the cluster as wanted.
 func (r *rig) awaitSeen(what string, so func(o drill.Overview, reader wire.Member) bool) {
 	r.T.Helper()
+	r.awaitSeenBy(r.Other(r.reader.ID), what, so)
+}
+
+func (r *rig) awaitSeenBy(observer *drill.Member, what string, so func(o drill.Overview, reader wire.Member) bool) {
+	r.T.Helper()
 	r.Eventually(patience, what, func(ctx context.Context) error {
-		o, err := box.OverviewOf(ctx, r.Other(r.reader.ID))
+		o, err := box.OverviewOf(ctx, observer)
 		if err != nil {
 			return err
 		}
@@ -98,9 +103,12 @@ func (r *rig) awaitAlert(code string, raised bool) {
 // awaitHeld waits until the reader's node has no process, for a cause.
 func (r *rig) awaitHeld(cause string) {
 	r.T.Helper()
-	r.awaitSeen("the node is held for "+cause, func(_ drill.Overview, m wire.Member) bool {
+	held := func(_ drill.Overview, m wire.Member) bool {
 		return m.Reader != nil && m.Reader.Held == cause && m.Node == "backoff"
-	})
+	}
+	// Ask the reader first: just after its restart, the others still have the report of its previous process.
+	r.awaitSeenBy(r.reader, "the reader holds its node for "+cause, held)
+	r.awaitSeen("the node is held for "+cause, held)
 	if pid, err := r.NodePID(r.reader); !errors.Is(err, drill.ErrNoTarget) {
 		r.T.Fatalf("the held node has process %d: %v", pid, err)
 	}
