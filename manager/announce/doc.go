@@ -1,8 +1,9 @@
 // Package announce notifies operators of failovers and alerts, through a webhook or a program of their own.
 //
 // Every member logs what was sent to each receiver, and merges in its peers' logs. Once a second it compares the alerts
-// and the cluster's history with that log. Any difference is due to be sent. Nothing is queued, so a failed delivery
-// leaves the difference for the next attempt. A message that may not have arrived is sent again.
+// and the cluster's history with that log. Any difference is due to be sent, and a failed delivery leaves it for the
+// next attempt. At most maxPending history lines wait; older ones are dropped, and the next message counts them. A
+// message that may not have arrived is sent again.
 //
 // The live member with the lowest ID sends what is due. The others wait, and send it if the log still does not show it
 // as sent.
