@@ -80,9 +80,9 @@ func (localHost) managerRunning(home string) (bool, error) {
 
 func (localHost) reserve(dataDir string) (release func(), err error) {
 	path := filepath.Join(dataDir, node.ReservationName)
-	var f *os.File
+	var f *fsutil.LockFile
 	if err := asOwner(dataDir, func() (err error) {
-		f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
+		f, err = fsutil.OpenLockFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
 		return err
 	}); errors.Is(err, fs.ErrNotExist) { // no data, so no node either
 		return func() {}, nil
@@ -90,7 +90,7 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 		return nil, err
 	}
 	release = func() { _, _ = asOwner(dataDir, func() error { return os.Remove(path) }), f.Close() }
-	if err := errors.Join(f.Chmod(0o644), fsutil.TryRecordLock(f)); err != nil {
+	if err := errors.Join(f.Chmod(0o644), f.TryRecordLock()); err != nil {
 		release()
 		return nil, &fs.PathError{Op: "lock", Path: path, Err: err}
 	}

@@ -147,20 +147,20 @@ func (r *Record) write(step Step) error {
 
 // Lock prevents a concurrent attach or detach of the same home or data, until release is called or the process exits.
 func Lock(dirs ...string) (release func(), err error) {
-	var held []*os.File
+	var held []*fsutil.LockFile
 	release = func() {
 		for _, f := range held {
 			_ = f.Close()
 		}
 	}
 	for _, dir := range dirs {
-		f, err := os.Open(dir)
+		f, err := fsutil.OpenLockFile(dir, os.O_RDONLY, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err == nil {
 			held = append(held, f)
-			err = fsutil.TryLock(f, fsutil.Exclusive)
+			err = f.TryLock(fsutil.Exclusive)
 		}
 		if errors.Is(err, fsutil.ErrLocked) {
 			release()

@@ -33,12 +33,12 @@ func Runs(ctx context.Context, c *config.Config) bool {
 		conn.Close()
 		return true
 	}
-	f, err := os.Open(filepath.Join(c.Manager.Home, homeLock)) // it may be starting or stopping
+	f, err := fsutil.OpenLockFile(filepath.Join(c.Manager.Home, homeLock), os.O_RDONLY, 0) // it may be starting or stopping
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	return fsutil.TryLock(f, fsutil.Exclusive) != nil
+	return f.TryLock(fsutil.Exclusive) != nil
 }
 
 // CheckRaftFolder returns an error if a manager could not resume, create or join a cluster. No manager may be running

@@ -480,11 +480,11 @@ func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 const homeLock = "manager.lock"
 
 func lockHome(home string) (unlock func() error, err error) {
-	f, err := os.OpenFile(filepath.Join(home, homeLock), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := fsutil.OpenLockFile(filepath.Join(home, homeLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("manager: home: %w", err)
 	}
-	if err := fsutil.TryLock(f, fsutil.Exclusive); err != nil {
+	if err := f.TryLock(fsutil.Exclusive); err != nil {
 		f.Close()
 		return nil, hint.With(fmt.Errorf("manager: %s is in use by another manager: %w", home, err),
 			"stop that manager first; two cannot share a home")

@@ -32,7 +32,7 @@ var ErrLocked = errors.New("data directory is locked")
 type Lock struct {
 	dir     string
 	mu      sync.Mutex
-	file    *os.File
+	file    *fsutil.LockFile
 	content lockContent
 }
 
@@ -49,13 +49,13 @@ func AcquireLock(dir string) (*Lock, error) {
 		return nil, fmt.Errorf("node: data directory: %w", err)
 	}
 	path := filepath.Join(dir, LockName)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := fsutil.OpenLockFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("node: lock: %w", err)
 	}
 	l := &Lock{dir: dir, file: file}
 	content, _ := l.read() // only to identify the lock holder in the error
-	if err := fsutil.TryLock(file, fsutil.Exclusive); err != nil {
+	if err := file.TryLock(fsutil.Exclusive); err != nil {
 		_ = file.Close()
 		if errors.Is(err, fsutil.ErrLocked) {
 			return nil, fmt.Errorf("node: %w: %s is held by pid %d since %s; stop that manager first (`kill %d`), or give this one its own node.data_dir",

@@ -11,11 +11,11 @@ import (
 // TestReservation: a node waits while its data is reserved, but not for a file that a killed attach has left.
 func TestReservation(t *testing.T) {
 	l := DefaultLayout(t.TempDir())
-	f, err := os.Create(filepath.Join(l.Data, ReservationName))
+	f, err := fsutil.OpenLockFile(filepath.Join(l.Data, ReservationName), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := fsutil.TryRecordLock(f); err != nil {
+	if err := f.TryRecordLock(); err != nil {
 		t.Fatal(err)
 	}
 	held := l.inUseError()

@@ -204,11 +204,11 @@ func (f Files) install(key []byte, issued Issued) error {
 
 // lock keeps a running manager and an operator's command from renewing concurrently.
 func (f Files) lock() (unlock func(), err error) {
-	dir, err := os.Open(filepath.Dir(f.Key))
+	dir, err := fsutil.OpenLockFile(filepath.Dir(f.Key), os.O_RDONLY, 0)
 	if err != nil {
 		return nil, fmt.Errorf("security: %w", err)
 	}
-	if err := fsutil.TryLock(dir, fsutil.Exclusive); err != nil {
+	if err := dir.TryLock(fsutil.Exclusive); err != nil {
 		dir.Close()
 		return nil, fmt.Errorf("security: the certificate in %s is being renewed by another process: %w", filepath.Dir(f.Key), err)
 	}

@@ -107,17 +107,18 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			return err
 		}
 	}
-	file, err := os.CreateTemp(filepath.Join(f.root, unfinishedDir), filepath.Base(final)+".*") // mode 0600
+	temp, err := os.CreateTemp(filepath.Join(f.root, unfinishedDir), filepath.Base(final)+".*") // mode 0600
 	if err != nil {
 		return err
 	}
+	file := &fsutil.LockFile{File: temp}
 	defer file.Close() // releases the lock, after the rename
 	defer func() {
 		if err != nil {
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep uses the file's age
+	_ = file.TryLock(fsutil.Exclusive) // if locks are unsupported, sweep uses the file's age
 	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
@@ -350,13 +351,13 @@ func (f *folder) sweep() {
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		file, err := os.OpenFile(path, os.O_RDWR|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+		file, err := fsutil.OpenLockFile(path, os.O_RDWR|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 		if err != nil {
 			continue
 		}
 		info, err := file.Stat()
 		if err == nil && info.Mode().IsRegular() {
-			err = fsutil.TryLock(file, fsutil.Exclusive)
+			err = file.TryLock(fsutil.Exclusive)
 			supportsLocks := err == nil || errors.Is(err, fsutil.ErrLocked)
 			if err == nil || !supportsLocks && time.Since(info.ModTime()) > abandonedAge {
 				_ = os.Remove(path)

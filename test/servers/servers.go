@@ -217,12 +217,12 @@ func install(name string) (string, error) {
 	if err := os.MkdirAll(tools, 0o755); err != nil {
 		return "", err
 	}
-	lock, err := os.OpenFile(filepath.Join(tools, "servers.lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	lock, err := fsutil.OpenLockFile(filepath.Join(tools, "servers.lock"), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return "", err
 	}
 	defer lock.Close()
-	if err := fsutil.Lock(context.Background(), lock, fsutil.Exclusive); err != nil {
+	if err := lock.Lock(context.Background(), fsutil.Exclusive); err != nil {
 		return "", err
 	}
 	make := exec.Command("make", "-s", "-C", root, name) //nolint:noctx // the go command bounds the test

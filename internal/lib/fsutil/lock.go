@@ -1,8 +1,7 @@
 // Package fsutil locks files and measures the free space of file systems.
 //
 // Linux has two kinds of advisory lock, which do not see each other. Roundtable's processes exclude each other with
-// flock(2): see Lock and TryLock. nodeos uses the record locks of fcntl(2): see RecordLockHolder and TryRecordLock.
-// A lock is released when its file is closed or its process exits.
+// flock(2): see LockFile. nodeos uses the record locks of fcntl(2): see RecordLockHolder and LockFile.TryRecordLock.
 package fsutil
 
 import (
@@ -32,18 +31,39 @@ var ErrLocked error = unix.EWOULDBLOCK
 // lockPoll is the polling interval of a cancelable wait, since a blocking flock cannot be canceled.
 const lockPoll = 50 * time.Millisecond
 
-// TryLock locks an open file or folder without waiting. The error is the bare errno; see ErrLocked.
-func TryLock(f *os.File, mode Mode) error { return flock(f, int(mode)|unix.LOCK_NB) }
+// LockFile is an open file or folder that can be locked. A lock lasts until Close is called or the process exits.
+type LockFile struct{ *os.File }
 
-// Lock locks an open file or folder, waiting until the lock is free or ctx ends.
-func Lock(ctx context.Context, f *os.File, mode Mode) error {
+// OpenLockFile is like os.OpenFile. It takes no lock.
+func OpenLockFile(path string, flag int, perm fs.FileMode) (*LockFile, error) {
+	f, err := os.OpenFile(path, flag, perm)
+	if err != nil {
+		return nil, err
+	}
+	return &LockFile{f}, nil
+}
+
+// Close releases the file's locks and closes it. Closing alone would not be enough: every child process has a copy of
+// the descriptor between fork and exec, and a lock lasts until the last copy is closed.
+func (f *LockFile) Close() error {
+	// These fail if the file system has no locks, and then there is nothing to release.
+	_ = f.flock(unix.LOCK_UN)
+	_ = f.setRecordLock(unix.F_UNLCK)
+	return f.File.Close()
+}
+
+// TryLock locks the file without waiting. The error is the bare errno; see ErrLocked.
+func (f *LockFile) TryLock(mode Mode) error { return f.flock(int(mode) | unix.LOCK_NB) }
+
+// Lock locks the file, waiting until the lock is free or ctx ends.
+func (f *LockFile) Lock(ctx context.Context, mode Mode) error {
 	if ctx.Done() == nil {
-		return flock(f, int(mode))
+		return f.flock(int(mode))
 	}
 	tick := time.NewTicker(lockPoll)
 	defer tick.Stop()
 	for {
-		if err := TryLock(f, mode); !errors.Is(err, ErrLocked) {
+		if err := f.TryLock(mode); !errors.Is(err, ErrLocked) {
 			return err
 		}
 		select {
@@ -56,17 +76,17 @@ func Lock(ctx context.Context, f *os.File, mode Mode) error {
 
 // TryLockPath opens an existing file or folder and locks it without waiting. Closing the result releases the lock.
 // Errors are of type *fs.PathError, and may match ErrLocked or fs.ErrNotExist.
-func TryLockPath(path string, mode Mode) (*os.File, error) {
-	return openLocked(path, func(f *os.File) error { return TryLock(f, mode) })
+func TryLockPath(path string, mode Mode) (*LockFile, error) {
+	return openLocked(path, func(f *LockFile) error { return f.TryLock(mode) })
 }
 
 // LockPath is like TryLockPath, but waits until the lock is free or ctx ends.
-func LockPath(ctx context.Context, path string, mode Mode) (*os.File, error) {
-	return openLocked(path, func(f *os.File) error { return Lock(ctx, f, mode) })
+func LockPath(ctx context.Context, path string, mode Mode) (*LockFile, error) {
+	return openLocked(path, func(f *LockFile) error { return f.Lock(ctx, mode) })
 }
 
-func openLocked(path string, lock func(*os.File) error) (*os.File, error) {
-	f, err := os.Open(path)
+func openLocked(path string, lock func(*LockFile) error) (*LockFile, error) {
+	f, err := OpenLockFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -77,15 +97,17 @@ func openLocked(path string, lock func(*os.File) error) (*os.File, error) {
 	return f, nil
 }
 
-func flock(f *os.File, how int) error {
-	return withFD(f, func(fd uintptr) error { return unix.Flock(int(fd), how) })
+func (f *LockFile) flock(how int) error {
+	return withFD(f.File, func(fd uintptr) error { return unix.Flock(int(fd), how) })
 }
 
 // TryRecordLock takes an exclusive record lock on the whole of a file that is open for writing, without waiting.
 // The lock belongs to the open file, so it also conflicts with other locks of this process. See ErrLocked.
-func TryRecordLock(f *os.File) error {
-	return withFD(f, func(fd uintptr) error {
-		return unix.FcntlFlock(fd, unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+func (f *LockFile) TryRecordLock() error { return f.setRecordLock(unix.F_WRLCK) }
+
+func (f *LockFile) setRecordLock(lockType int16) error {
+	return withFD(f.File, func(fd uintptr) error {
+		return unix.FcntlFlock(fd, unix.F_OFD_SETLK, &unix.Flock_t{Type: lockType})
 	})
 }
 

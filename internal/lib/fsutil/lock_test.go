@@ -5,15 +5,16 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"golang.org/x/sys/unix"
 )
 
-func openFile(t *testing.T, path string) *os.File {
+func openFile(t *testing.T, path string) *LockFile {
 	t.Helper()
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := OpenLockFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +22,7 @@ func openFile(t *testing.T, path string) *os.File {
 	return f
 }
 
-func mustLock(t *testing.T, path string, mode Mode) *os.File {
+func mustLock(t *testing.T, path string, mode Mode) *LockFile {
 	t.Helper()
 	f, err := TryLockPath(path, mode)
 	if err != nil {
@@ -56,7 +57,7 @@ func TestOtherFailuresAreNotErrLocked(t *testing.T) {
 	}
 	f := openFile(t, path)
 	f.Close()
-	if err := TryLock(f, Exclusive); err == nil || errors.Is(err, ErrLocked) {
+	if err := f.TryLock(Exclusive); err == nil || errors.Is(err, ErrLocked) {
 		t.Errorf("closed file: %v", err)
 	}
 }
@@ -97,17 +98,50 @@ func TestRecordLock(t *testing.T) {
 	expect("missing file", false)
 	f := openFile(t, path)
 	expect("before locking", false)
-	if err := TryRecordLock(f); err != nil {
+	if err := f.TryRecordLock(); err != nil {
 		t.Fatal(err)
 	}
 	expect("locked", true)
-	if err := TryRecordLock(openFile(t, path)); !errors.Is(err, ErrLocked) {
+	if err := openFile(t, path).TryRecordLock(); !errors.Is(err, ErrLocked) {
 		t.Errorf("second lock: %v", err)
 	}
 	f.Close()
 	expect("closed", false)
 	if _, _, err := RecordLockHolder(filepath.Join(path, "below")); err == nil {
 		t.Error("a path that cannot be opened was reported as unlocked")
+	}
+}
+
+// The child stands for any process that another goroutine has forked, and that has not reached exec yet.
+func TestCloseReleasesALockThatAChildHasInherited(t *testing.T) {
+	for kind, tryLock := range map[string]func(*LockFile) error{
+		"flock":       func(f *LockFile) error { return f.TryLock(Exclusive) },
+		"record lock": (*LockFile).TryRecordLock,
+	} {
+		t.Run(kind, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "lock")
+			holder := openFile(t, path)
+			if err := tryLock(holder); err != nil {
+				t.Fatal(err)
+			}
+			child := exec.CommandContext(t.Context(), "sleep", "60")
+			child.ExtraFiles = []*os.File{holder.File}
+			if err := child.Start(); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = child.Wait() }) // the end of the test kills it
+
+			openFile(t, path).Close()
+			if err := tryLock(openFile(t, path)); !errors.Is(err, ErrLocked) {
+				t.Fatalf("locking after another file was closed: got %v, want ErrLocked", err)
+			}
+			if err := holder.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if err := tryLock(openFile(t, path)); err != nil {
+				t.Errorf("locking after the holder was closed: got %v, want no error", err)
+			}
+		})
 	}
 }
 
