@@ -144,7 +144,8 @@ func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report
 	for n := 1; len(runs) > 0; n++ {
 		o := c.Sandbox
 		o.Baseline = c.baseline
-		o.Dir = filepath.Join(c.Sandbox.Dir, fmt.Sprintf("%s-%s-%d.%d", c.Scenario, cmp.Or(c.baseline, "roundtable"), worker+1, n))
+		name := fmt.Sprintf("%s-%s-%d.%d", c.Scenario, cmp.Or(c.baseline, "roundtable"), worker+1, n)
+		o.Dir = unusedPath(filepath.Join(c.Sandbox.Dir, name))
 		if c.scenario.needs != nil {
 			c.scenario.needs(&o)
 		}
@@ -166,6 +167,17 @@ func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report
 		}
 	}
 	return all, nil
+}
+
+// unusedPath returns path, with a number appended if it exists: an earlier drill may have kept its logs there.
+func unusedPath(path string) string {
+	candidate := path
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(candidate); err != nil { // creating the folder reports any other error
+			return candidate
+		}
+		candidate = fmt.Sprintf("%s-%d", path, n)
+	}
 }
 
 // runInSandbox performs runs on a new sandbox until the cluster fails to recover, and returns how many it performed.
