@@ -223,7 +223,7 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 }
 
 // hasOtherUsersFiles reports whether another user owns a folder, one of its parents or anything in it. Root can write
-// such files only with CAP_DAC_OVERRIDE.
+// such files only with CAP_DAC_OVERRIDE. What cannot be read counts as another user's.
 func hasOtherUsersFiles(dir string) bool {
 	dir, found := nodedirs.Resolve(dir), false
 	check := func(_ string, info fs.FileInfo) error {
@@ -236,7 +236,8 @@ func hasOtherUsersFiles(dir string) bool {
 	_ = durable.Walk(dir, check)
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err != nil {
-			return nil //nolint:nilerr // a running node may delete files during the walk
+			found = found || !errors.Is(err, fs.ErrNotExist) // a running node may delete files during the walk
+			return nil
 		}
 		return check(path, info)
 	})
