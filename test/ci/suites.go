@@ -142,9 +142,13 @@ var fullTier = []suite{
 		{tests: []selection{{packages: "node/reader/internal/archive"}}},
 	}},
 	{"browser", []step{{tests: []selection{{packages: "test/page"}}}}},
-	{"ansible", []step{inContainers("Ansible.*")}},
+	{"ansible", []step{inContainers(
+		// Its two clusters, two chains and Ansible take about one and a half CPUs, so it runs alone.
+		selection{packages: "test/install", names: "AnsibleInstances", clusters: containerTestsAtOnce},
+		selection{packages: "test/install", names: "Ansible.*"},
+	)}},
 	{"containers", []step{
-		inContainers("ThreeHosts .*"),
+		inContainers(selection{packages: "test/install", names: "ThreeHosts .*"}),
 		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
 			{packages: "test/kubernetes", names: "Pods", clusters: 2},
 		}},
@@ -187,13 +191,13 @@ var fullTier = []suite{
 	}},
 }
 
-// inContainers returns a step with the named tests of test/install.
-func inContainers(names string) step {
+// inContainers returns a step for tests that install releases in containers.
+func inContainers(tests ...selection) step {
 	const releases = "bin/test-releases"
 	return step{
 		prepare:  "make -s versitygw && test/install/release.sh " + releases + " v0.0.1 v0.0.2",
 		env:      []string{"ROUNDTABLE_TEST_RELEASES=" + releases},
 		clusters: containerTestsAtOnce, docker: true, onDisk: true,
-		tests: []selection{{packages: "test/install", names: names}},
+		tests: tests,
 	}
 }
