@@ -24,6 +24,7 @@ linters:
       exclude-functions:
         - (io.Closer).Close
         - (*os.File).Close
+        - (*roundtable/internal/lib/fsutil.LockFile).Close
         - (net.Conn).Close
         - (net.Listener).Close
         - fmt.Fprintf
