@@ -1,7 +1,7 @@
 package control
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"sync"
 
@@ -19,7 +19,7 @@ const (
 // producers that this cluster cannot have signed. Safe for concurrent use.
 type recentBlocks struct {
 	mu           sync.Mutex
-	blocks       map[chain.Slot]seenBlock
+	blocks       []seenBlock // by ascending slot, at most one for each
 	newest       chain.Slot
 	schedules    []seenSchedule // ascending
 	foreignSince chain.Slot     // first slot of the current run of foreign blocks; 0: none
@@ -38,14 +38,23 @@ func (t seenSchedule) agrees(b seenBlock) bool { return t.owner(b.block.Slot) ==
 func (k *recentBlocks) add(b seenBlock) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.blocks == nil {
-		k.blocks = map[chain.Slot]seenBlock{}
+	if i, found := k.search(b.block.Slot); found {
+		k.blocks[i] = b
+	} else {
+		k.blocks = slices.Insert(k.blocks, i, b)
 	}
-	k.blocks[b.block.Slot] = b
 	k.newest = max(k.newest, b.block.Slot)
 	if len(k.blocks) > keptSlots+keptSlots/8 {
-		maps.DeleteFunc(k.blocks, func(slot chain.Slot, _ seenBlock) bool { return slot+keptSlots < k.newest })
+		oldest, _ := k.search(k.newest - keptSlots)
+		k.blocks = slices.Delete(k.blocks, 0, oldest)
 	}
+}
+
+// search returns the position of the first block at or after a slot, and whether it is in that slot. k.mu is held.
+func (k *recentBlocks) search(slot chain.Slot) (int, bool) {
+	return slices.BinarySearchFunc(k.blocks, slot, func(b seenBlock, slot chain.Slot) int {
+		return cmp.Compare(b.block.Slot, slot)
+	})
 }
 
 func (k *recentBlocks) recordSchedule(n NodeView) {
@@ -94,11 +103,22 @@ func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 
 // near returns the closest blocks at or before, and at or after, a slot. k.mu is held.
 func (k *recentBlocks) near(slot chain.Slot) (before, after seenBlock) {
-	for s := slot; s+keptSlots > slot && s > 0 && before.producer == ""; s-- {
-		before = k.blocks[s]
+	hasProducer := func(b seenBlock) bool { return b.producer != "" } // block 1 has none
+	next, found := k.search(slot)
+	if found && hasProducer(k.blocks[next]) {
+		return k.blocks[next], k.blocks[next]
 	}
-	for s := slot; s <= k.newest && after.producer == ""; s++ {
-		after = k.blocks[s]
+	for _, b := range slices.Backward(k.blocks[:next]) {
+		if b.block.Slot+keptSlots <= slot {
+			break
+		}
+		if hasProducer(b) {
+			before = b
+			break
+		}
+	}
+	if i := slices.IndexFunc(k.blocks[next:], hasProducer); i >= 0 {
+		after = k.blocks[next+i]
 	}
 	return before, after
 }
@@ -113,15 +133,14 @@ func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok 
 		return b, 0, false
 	}
 	first := chain.Slot(0)
-	for slot, o := range k.blocks {
-		if slot <= s.Lease.Last || o.block.Num <= 1 || !s.Cluster.Ours(o.producer) {
+	unleased, _ := k.search(s.Lease.Last + 1)
+	for _, o := range k.blocks[unleased:] {
+		if o.block.Num <= 1 || !s.Cluster.Ours(o.producer) {
 			continue
 		}
-		if slot > b.block.Slot {
-			b = o
-		}
-		if first == 0 || slot < first {
-			first = slot
+		b = o
+		if first == 0 {
+			first = o.block.Slot
 		}
 	}
 	switch {

@@ -89,3 +89,21 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentBlocksStayBoundedAndInOrder(t *testing.T) {
+	const last = 10 * keptSlots
+	k := &recentBlocks{}
+	for slot := chain.Slot(2); slot <= last; slot += 2 {
+		k.add(seenBlock{block: blockOf(slot), producer: "x"})
+		k.add(seenBlock{block: blockOf(slot - 1), producer: "x"})
+		k.add(seenBlock{block: blockOf(slot), producer: "y"}) // after a fork switch
+	}
+	if got, most := len(k.blocks), keptSlots+keptSlots/8; got > most {
+		t.Errorf("got %d blocks, want at most %d", got, most)
+	}
+	for slot, want := range map[chain.Slot]string{last: "y", last - 1: "x", last - keptSlots: "y"} {
+		if got, _ := k.owner(slot); got != want {
+			t.Errorf("slot %d: got producer %q, want %q", slot, got, want)
+		}
+	}
+}

@@ -108,7 +108,8 @@ func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Sl
 func (k *recentBlocks) has(b chain.Block) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.blocks[b.Slot].block == b
+	i, found := k.search(b.Slot)
+	return found && k.blocks[i].block == b
 }
 
 // ownerOf returns a function that finds the producer of a slot. For old slots it uses the node's schedule, as searching

@@ -117,12 +117,15 @@ func refusalSuffix(in releaseInput) string {
 	return ": nodeos says: " + r.Reason
 }
 
-// countUnsignedSlots counts the slots of this lease that nodeos could have signed since its last signature.
+// countUnsignedSlots counts the slots of this lease that nodeos could have signed since its last signature. It
+// looks back two rounds at most, because an account outside the schedule may not have signed for months.
 func countUnsignedSlots(in releaseInput) int {
 	if in.resumed == 0 {
 		return 0
 	}
 	from := max(in.gate.Given, in.state.Lease.First-1, in.resumed, in.excused) + 1
+	lookBack := min(in.now, 2*roundSlots(in.state.Round.Schedule))
+	from = max(from, in.now-lookBack)
 	n := 0
 	for s := from; s < in.now && n <= chain.WindowSlots; s++ { // slot(now) may still be signed
 		if name, known := in.owner(s); known && in.state.Cluster.Ours(name) &&

@@ -80,3 +80,39 @@ func TestALateExtensionIsNotTheNodesFault(t *testing.T) {
 		t.Errorf("released in slot %d; 107 is the first that nodeos could sign", at)
 	}
 }
+
+// An account outside the schedule signs nothing, so its last signature does not limit the search for unsigned slots.
+func TestTheSearchForUnsignedSlotsDoesNotGrowWithUptime(t *testing.T) {
+	const minute, resumed = 120, 100 // slots
+	for name, schedule := range map[string][]string{"outside the schedule": {"x", "y", "z"}, "an unknown schedule": nil} {
+		lookups := func(uptime chain.Slot) (count int) {
+			s, _ := world()
+			s.Round.Schedule = schedule
+			in := releaseInput{
+				state: s, ours: true, node: NodeView{State: "running", Healthy: true}, hasSuccessor: true,
+				resumed: resumed, now: resumed + uptime, at: timeOf(resumed + uptime),
+			}
+			in.owner = func(chain.Slot) (string, bool) {
+				count++
+				return "x", true
+			}
+			if reason := planRelease(in); reason != "" {
+				t.Errorf("%s: got a release because %q, want none", name, reason)
+			}
+			return count
+		}
+		if early, late := lookups(10*minute), lookups(24*60*minute); late != early {
+			t.Errorf("%s: got %d lookups after a day, want %d as after ten minutes", name, late, early)
+		}
+	}
+}
+
+func TestUnsignedSlotsAddUpAcrossTwoWindows(t *testing.T) {
+	s, _ := world()
+	s.Round.Schedule = []string{"bp", "x", "y"} // our windows begin at 108 and 144
+	in := releaseInput{state: s, resumed: 100, gate: GateView{Given: 117}, now: 146}
+	in.owner = func(slot chain.Slot) (string, bool) { return s.Round.Schedule[slot.Owner(3)], true }
+	if got := countUnsignedSlots(in); got != 4 {
+		t.Errorf("got %d unsigned slots, want 4", got)
+	}
+}
