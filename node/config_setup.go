@@ -4,6 +4,9 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // Setup describes how nodeos will be started, possibly before its config.ini is written. Its methods have no side
@@ -22,8 +25,11 @@ func (s Setup) asArgs() (args []string) {
 	return append(args, s.Program.Args...)
 }
 
+// Settings returns the settings in effect, from config.ini and the command line. Their values may be secret.
+func (s Setup) Settings() []Setting { return nodeargs.Merge(s.Config, nodeargs.Parse(s.Program.Args)) }
+
 // Layout returns the folders that the node would use.
-func (s Setup) Layout() Layout { return LayoutOf(os.DevNull, s.DataDir, s.asArgs()) }
+func (s Setup) Layout() Layout { return layoutOf(nodedirs.Of("", s.DataDir, s.Settings())) }
 
 // Spaces reports the free space on the disks that the node would use.
 func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {

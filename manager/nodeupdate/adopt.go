@@ -19,10 +19,15 @@ import (
 func (u *Updater) inheritedTag() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.Node.Supervisor != nil && u.Node.Supervisor.Status().PID != 0 {
+	if u.hasProcess() {
 		return u.configs.Started
 	}
 	return ""
+}
+
+// hasProcess reports whether the node is running, starting or stopping.
+func (u *Updater) hasProcess() bool {
+	return u.Node.Supervisor != nil && u.Node.Supervisor.Status().PID != 0
 }
 
 // Adopt is like Prepare for a node that is already running, and writes none of nodeos' files. Even with the same node

@@ -56,7 +56,7 @@ func (u *Updater) isDiscarded(conf configuration) bool {
 // dryRun builds the dry run of a version with a configuration, omitting the node's keys and one-off options.
 func (u *Updater) dryRun(v version, conf configuration) (attach.Rehearsal, error) {
 	c := u.Config()
-	text, err := node.Lay(node.Layer{Text: conf.Template}, node.Layer{Text: conf.Overlay}, node.Layer{Text: v.Overlay})
+	text, err := conf.lines(v)
 	if err != nil {
 		return attach.Rehearsal{}, err
 	}

@@ -2,7 +2,6 @@ package nodeupdate
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -145,8 +144,7 @@ func (c configuration) build(settings node.Settings, v version) (builtFiles, err
 		buildLogging = d.Logging
 		c.Overlay, v.Overlay = node.WithoutDeepMind(c.Overlay), node.WithoutDeepMind(v.Overlay) // not meant for readers
 	}
-	text, err := node.Lay(node.Layer{Name: cmp.Or(c.from, "node.config_template"), Text: c.Template}, node.Layer{Name: "the cluster's overlay", Text: c.Overlay},
-		node.Layer{Name: "config of run.toml, version " + v.Tag, Text: v.Overlay})
+	text, err := c.lines(v)
 	if err != nil {
 		return builtFiles{}, err
 	}

@@ -69,6 +69,7 @@ func (u *Updater) amend(conf configuration) error {
 		return err
 	}
 	u.adopted = conf
+	u.publishNext()
 	if u.onDisk == before {
 		u.onDisk = hash
 	}

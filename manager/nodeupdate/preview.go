@@ -51,7 +51,7 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	if p.Config, err = node.ParseINI(string(b.Text)); err != nil {
 		return Preview{}, err
 	}
-	p.Template, err = node.Lay(node.Layer{Text: u.adopted.Template}, node.Layer{Text: stored.Overlay}, node.Layer{Text: v.Overlay})
+	p.Template, err = u.adopted.lines(v)
 	return p, err
 }
 

@@ -33,12 +33,19 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 		u.publishView(func(view *operations.UpdaterView) { view.Runs = "" })
 		return node.Program{}, err
 	}
+	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if err := u.adoptFirstConfig(); err != nil {
 		return node.Program{}, err
 	}
 	u.starting = v
+	if !u.hasProcess() { // the overlay may name the folders for the node's first data
+		if err := u.applyFirstOverlay(); err != nil {
+			return node.Program{}, err
+		}
+	}
+	u.publishNext()
 	return u.programFor(v), nil
 }
 

@@ -47,6 +47,8 @@ type Updater struct {
 	layers     atomic.Pointer[ownLayers] // from the node's last start
 	peers      atomic.Pointer[[]string]  // p2p-peer-address entries of config.toml at that start
 
+	nextSetup atomic.Pointer[node.Setup] // read through Next
+
 	cluster atomic.Pointer[stateView] // nil until the cluster's state is current
 
 	lastFormatTest   atomic.Pointer[formatTestResult]   // latest state compatibility test, or nil
@@ -273,8 +275,9 @@ func (u *Updater) Changed() <-chan struct{} {
 	return changed
 }
 
-// publishView updates View's result. The caller holds u.mu, unless nothing is running yet.
+// publishView updates the results of View and Next. The caller holds u.mu, unless nothing is running yet.
 func (u *Updater) publishView(change func(*operations.UpdaterView)) {
+	u.publishNext()
 	old := u.view.Load()
 	next := old
 	change(&next)

@@ -3,9 +3,8 @@
 package options
 
 import (
-	"strings"
-
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 )
 
 // Setting is one `key = value` of a config.ini, or one option of a command line. Its fields are the strings Key and
@@ -34,19 +33,7 @@ func Bool(value string) (on, ok bool) { return nodeargs.Bool(value) }
 
 // SplitEndpoint splits a p2p address, `host:port[:trx|:blk][:rate]`; rest starts with its colon. An IPv6 address is in
 // brackets.
-func SplitEndpoint(s string) (host, port, rest string) {
-	s = strings.TrimSpace(s)
-	from := strings.LastIndexByte(s, ']') + 1
-	colon := strings.IndexByte(s[from:], ':')
-	if colon < 0 {
-		return s, "", ""
-	}
-	host, port = s[:from+colon], s[from+colon+1:]
-	if end := strings.IndexByte(port, ':'); end >= 0 {
-		port, rest = port[:end], port[end:]
-	}
-	return host, port, rest
-}
+func SplitEndpoint(s string) (host, port, rest string) { return netaddr.Split(s) }
 
 // HostPort returns a p2p address without its suffixes.
 func HostPort(endpoint string) string {

@@ -6,15 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"roundtable/internal/lib/fsutil"
 )
 
-// Under returns path if it is absolute, and otherwise joins it to dir.
-func Under(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(dir, path)
-}
+// Under returns the path that nodeos finds for path, starting in dir unless path is absolute: see [fsutil.Under].
+func Under(dir, path string) string { return fsutil.Under(dir, path) }
 
 // Within reports whether a clean path is dir or is below it. It compares names only: see [Resolve].
 func Within(path, dir string) bool {
@@ -22,15 +19,7 @@ func Within(path, dir string) bool {
 }
 
 // Resolve follows the symbolic links in the existing part of a path.
-func Resolve(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(Resolve(parent), filepath.Base(path))
-	}
-	return path
-}
+func Resolve(path string) string { return fsutil.Resolve(path) }
 
 // Linked returns the folders reached through symbolic links in dir: each link to a folder, and the folder of each chain
 // file that is a link, such as a blocks.log on another disk.

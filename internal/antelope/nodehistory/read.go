@@ -28,8 +28,14 @@ func Load(configDir, dataDir, template string, args []string) Node {
 	if err != nil {
 		file, _ = readINI(template) // Unsure is set either way
 	}
-	settings := nodeargs.Merge(file, nodeargs.Parse(args))
-	return Node{Dirs: nodedirs.Of(configDir, dataDir, settings), Settings: settings, Unsure: err != nil}
+	n := Of(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args)))
+	n.Unsure = err != nil
+	return n
+}
+
+// Of returns the Node for a nodeos with these settings in effect.
+func Of(configDir, dataDir string, settings []nodeargs.Setting) Node {
+	return Node{Dirs: nodedirs.Of(configDir, dataDir, settings), Settings: settings}
 }
 
 func readINI(path string) ([]nodeargs.Setting, error) {
