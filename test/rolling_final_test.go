@@ -54,7 +54,12 @@ const beforeWholeLines = "ef01500"
 // beforeBlockLines is a release that has the present entry version, so there is nothing to finalize.
 const beforeBlockLines = "05a9a45"
 
+// beforeCustomFolders is the newest release. It has the present entry version too.
+const beforeCustomFolders = "7710519"
+
 func TestRollsFromEntryVersion11(t *testing.T) { rollByReloads(t, beforeBlockLines) }
+
+func TestRollsFromTheNewestRelease(t *testing.T) { rollByReloads(t, beforeCustomFolders) }
 
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 
@@ -82,6 +87,7 @@ func rollByReloads(t *testing.T, release string) {
 	b.addRollingJobs()
 	b.Up()
 	b.awaitWork()
+	hasOlderEntries := release != beforeBlockLines && release != beforeCustomFolders
 	for i, program := range []string{current, old, current} {
 		nodes := b.NodePIDs()
 		box.Must(t, os.Rename(files.WriteMode(t, installed+".new", files.Read(t, program), 0o755), installed))
@@ -95,7 +101,7 @@ func rollByReloads(t *testing.T, release string) {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
 		b.awaitWork()
-		if i == 2 && release != beforeBlockLines {
+		if i == 2 && hasOlderEntries {
 			b.finalize()
 		}
 		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))

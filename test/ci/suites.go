@@ -19,7 +19,7 @@ const seededPackages = "manager/announce " +
 	"node/reader/internal/firehose test"
 
 // releasedCommits are those from which the suite releases upgrades.
-const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1 ef01500 05a9a45"
+const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1 ef01500 05a9a45 7710519"
 
 // A cluster takes between a seventh and a quarter of a CPU, so two CPUs carry this many.
 const clustersAtOnce = 7
