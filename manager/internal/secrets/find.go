@@ -15,6 +15,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/usertext"
 )
 
 const (
@@ -61,6 +62,9 @@ func InText(text string) (values []string) {
 	return values
 }
 
+// InAnyFormat is InText for the text of a file. It also finds short secrets by their names in JSON, YAML and XML.
+func InAnyFormat(text string) []string { return append(InText(text), namedSecrets(text)...) }
+
 // InFile returns the secrets in a file.
 func InFile(file string) []string {
 	text, _ := ReadFile(file) // the manager cannot leak what it cannot read
@@ -69,7 +73,7 @@ func InFile(file string) []string {
 
 // InPrivateFiles applies find to a small, private data file, or to all such files in a folder. Job files are skipped,
 // since most of their text is public.
-func InPrivateFiles(path string, find func(text string) []string) (values []string) {
+func InPrivateFiles(path string, isJob func(file string) bool, find func(text string) []string) (values []string) {
 	files := []string{path}
 	entries, _ := os.ReadDir(path) // it may be a file
 	for _, e := range entries {
@@ -77,7 +81,7 @@ func InPrivateFiles(path string, find func(text string) []string) (values []stri
 	}
 	for _, file := range files {
 		info, err := os.Stat(file)
-		if err == nil && isPrivateData(file, info) && info.Size() <= maxFileBytes && filepath.Ext(file) != ".toml" {
+		if err == nil && isPrivateData(file, info) && info.Size() <= maxFileBytes && !isJob(file) {
 			text, _ := ReadFile(file)
 			values = append(values, find(text)...)
 		}
@@ -120,8 +124,14 @@ func InURL(address string, withPath bool) (values []string) {
 	return values
 }
 
-// ReadFile reads the start of a file. It never blocks on a named pipe or a zero-size kernel file.
+// ReadFile returns the start of a file, decoded as the manager decodes the files that it uses.
 func ReadFile(file string) (string, error) {
+	content, err := ReadRaw(file)
+	return string(usertext.Decode([]byte(content))), err
+}
+
+// ReadRaw reads the start of a file. It never blocks on a named pipe or a zero-size kernel file.
+func ReadRaw(file string) (string, error) {
 	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err

@@ -28,11 +28,13 @@ func TestAMountedSecretIsAPrivateFile(t *testing.T) {
 		unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, "")); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := InPrivateFiles(dir, strings.Fields), []string{"swordfish"}; !slices.Equal(got, want) {
+	if got, want := InPrivateFiles(dir, noJob, strings.Fields), []string{"swordfish"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	t.Setenv("INVOCATION_ID", "1")
-	if got := InPrivateFiles(dir, strings.Fields); len(got) > 0 {
+	if got := InPrivateFiles(dir, noJob, strings.Fields); len(got) > 0 {
 		t.Errorf("on a mount of systemd: got %q, want nothing", got)
 	}
 }
+
+func noJob(string) bool { return false }

@@ -102,7 +102,7 @@ func InVariable(name, value string) []string {
 
 // InContent returns the secrets in the contents of a key or credentials file.
 func InContent(text string) []string {
-	values := Sift(text, InText(text))
+	values := append(Sift(text, InText(text)), namedSecrets(text)...)
 	if words := strings.Fields(text); len(words) == 1 && !strings.Contains(text, "=") {
 		values = append(values, words[0]) // if a file has only one word, it is secret whatever it looks like
 	}

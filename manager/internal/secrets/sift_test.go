@@ -18,6 +18,8 @@ func TestOnlyTheSecretsOfAFileAreFound(t *testing.T) {
 		{"[default]\nregion = ap-southeast-2\naws_secret_access_key = swordfish", "swordfish", "ap-southeast-2"},
 		{`X_CONNECTION_STRING="AccountName=waxbackupsstore;AccountKey=swordfish"`, "swordfish", "waxbackupsstore"},
 		{`{"project_id": "wax-producers", "private_key": "Zq7marker0fKey"}`, "Zq7marker0fKey", "wax-producers"},
+		{`{"user":"indexer","db":{"password":"Tr0ub4dor3"}}`, "Tr0ub4dor3", "indexer"},
+		{"user: indexer\npassword: swordfish # old\n", "swordfish", "indexer"},
 		{"INFURA_PROJECT_ID=9aa3d95b3bc440fa", "9aa3d95b3bc440fa", ""},
 		{"DB_HOST=postgres://me:swordfish@db.example.org/blocks", "swordfish", "db.example.org blocks"},
 		{"https://ntfy.sh/alerts", "https://ntfy.sh/alerts", "ntfy.sh /cluster/alerts"},

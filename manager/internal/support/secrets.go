@@ -88,7 +88,8 @@ func nodeConfigFile(c *config.Config) string { return filepath.Join(c.Node.Confi
 
 // secretsOfJobs returns the secrets of the jobs' commands, and the contents of the private data files beside them.
 func secretsOfJobs(dir string) []string {
-	values := secrets.InPrivateFiles(dir, secrets.InContent)
+	isJobFile := func(file string) bool { return filepath.Ext(file) == ".toml" }
+	values := secrets.InPrivateFiles(dir, isJobFile, secrets.InContent)
 	entries, _ := os.ReadDir(dir) // there may be no jobs
 	for _, entry := range entries {
 		if id, isJob := strings.CutSuffix(entry.Name(), ".toml"); isJob {

@@ -39,3 +39,23 @@ env = { A = "wax-producer-3:9876,wax-producer-4", B = "9aa3d95b3bc4", TOKEN = "b
 		}
 	}
 }
+
+func TestSecretsAreLearnedHoweverTheyWereSaved(t *testing.T) {
+	const address, password = "https://monitor.example/Zq7marker", "hunter79"
+	for form, saved := range files.AsSaved(address + "\n") {
+		home, c := t.TempDir(), config.Default()
+		c.Node.ConfigDir = home
+		c.Jobs.Dir = t.TempDir()
+		c.Notify.HeartbeatFile = files.Write(t, filepath.Join(home, "heartbeat"), saved)
+		template := files.AsSaved("queue-password = " + password + "\n")[form]
+		c.Node.ConfigTemplate = files.Write(t, filepath.Join(home, "nodeos.ini"), template)
+
+		var r redact.Redactor
+		r.Learn(secretsOf(c))
+		for _, secret := range []string{address, password} {
+			if got := r.Redact(secret); got != redact.Hidden {
+				t.Errorf("%s: got %q, want it hidden", form, got)
+			}
+		}
+	}
+}

@@ -178,7 +178,7 @@ func isKeyFile(path string) bool {
 	if _, err := gate.ParseKeys([]byte(text)); err == nil {
 		return true
 	}
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != redact.Hidden && node.Mask(line) == redact.Hidden {
 			return true
 		}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/usertext"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
 )
@@ -123,11 +125,13 @@ func (p plan) checkStart(path string) error {
 	if err := p.checkExecutable(p.Program); err != nil {
 		return err
 	}
-	text, _ := secrets.ReadFile(p.Program) // a binary need not be readable
+	text, _ := secrets.ReadRaw(p.Program) // a binary need not be readable
 	first, _, _ := strings.Cut(text, "\n")
 	line, isScript := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)
 	switch {
+	case !isScript && bytes.HasPrefix(usertext.Decode([]byte(text)), []byte("#!")):
+		return fmt.Errorf("cannot run %s: it begins with a byte order mark; save it as UTF-8 without one", p.Program)
 	case !isScript && text != "" && !strings.ContainsRune(text, 0):
 		return fmt.Errorf("cannot run %s: a script needs a first line such as #!/bin/sh", p.Program)
 	case !isScript || len(words) == 0:

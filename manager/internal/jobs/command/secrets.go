@@ -13,6 +13,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
@@ -65,16 +66,26 @@ func secretsInValue(value string) []string {
 // Redacting wraps inner to redact the command's and the member's secrets from its output, reports and result. Jobs
 // without a command are unaffected.
 func (e *Executor) Redacting(inner runner.Executor) runner.Executor {
-	return redacting{inner, e.cfg.Lookup}
+	return redacting{inner, e.cfg}
 }
 
 type redacting struct {
-	inner  runner.Executor
-	lookup func(id string) (spec.Job, bool)
+	inner runner.Executor
+	cfg   Config
+}
+
+// isJob reports whether a file defines one of this member's jobs.
+func (r redacting) isJob(file string) bool {
+	id, isTOML := strings.CutSuffix(filepath.Base(file), ".toml")
+	if !isTOML {
+		return false
+	}
+	_, known := r.cfg.Lookup(id)
+	return known && fsutil.SameFile(filepath.Dir(file), r.cfg.Guard().Jobs)
 }
 
 func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result {
-	job, _ := r.lookup(a.Job.Spec.ID)
+	job, _ := r.cfg.Lookup(a.Job.Spec.ID)
 	if job.Command == nil {
 		return r.inner.Execute(ctx, a)
 	}
@@ -84,7 +95,7 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 		own.Learn(secretsInValue(value))
 	}
 	for _, path := range job.Command.Read {
-		own.Learn(secrets.InPrivateFiles(path, secrets.InText))
+		own.Learn(secrets.InPrivateFiles(path, r.isJob, secrets.InAnyFormat))
 	}
 	hide := func(text string) string { return redact.Text(own.Redact(text)) }
 	names, report := newPlaceholders(job.Command.Env), a.Report

@@ -3,11 +3,13 @@ package command
 import (
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/test/files"
 )
 
 const planted = "planted4711"
@@ -46,6 +48,35 @@ func TestSecretsInArgumentsAndFiles(t *testing.T) {
 	if expect(t, got, fsm.EndError, "--password ***"); strings.Contains(got.Text, planted) {
 		t.Errorf("got %q", got.Text)
 	}
+}
+
+func TestSecretsAreLearnedFromAnyKindOfFile(t *testing.T) {
+	const password = "Tr0ub4dor3"
+	for name, text := range map[string]string{
+		"secrets.toml": `api_token = "` + password + `"`,
+		"db.json":      `{"user": "indexer", "password": "` + password + `"}`,
+		"escaped.json": `{"password":"\u0054r0ub4dor3"}`,
+		"db.yaml":      "user: indexer\npassword: " + password + "\n",
+		"db.xml":       "<db><password>" + password + "</password></db>",
+		"notepad.txt":  files.AsSaved("password=" + password + "\n")["UTF-16"],
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			file := r.file(t, "etc/"+name, text)
+			must(t, os.Chmod(file, 0o600))
+			r.command.Read = []string{file}
+			got := r.shell(t.Context(), `echo "indexer cannot log in with Tr0ub$((2+2))dor3" >&2; exit 1`)
+			expect(t, got, fsm.EndError, "indexer cannot log in with ***")
+		})
+	}
+}
+
+func TestAJobFileIsNotASecret(t *testing.T) {
+	r := newRig(t)
+	files.Write(t, filepath.Join(r.guard.Jobs, "j.toml"), "description = 'publish-the-prices'\n")
+	r.command.Read = []string{r.guard.Jobs}
+	got := r.shell(t.Context(), `echo "cannot publish-the-prices" >&2; exit 1`)
+	expect(t, got, fsm.EndError, "cannot publish-the-prices")
 }
 
 func TestNamesAndPathsStayReadableInReports(t *testing.T) {

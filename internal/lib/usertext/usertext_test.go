@@ -1,0 +1,42 @@
+package usertext
+
+import (
+	"strings"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+func TestTidyUndoesWhatSavingDid(t *testing.T) {
+	const want = "# a comment\n\nthe key\n"
+	for form, saved := range files.AsSaved(want) {
+		got := string(Tidy([]byte(saved)))
+		if strings.TrimRight(got, "\n")+"\n" != want {
+			t.Errorf("%s: got %q, want %q", form, got, want)
+		}
+	}
+}
+
+func TestTidy(t *testing.T) {
+	const two = "-----END X-----\n-----BEGIN X-----\n"
+	for name, c := range map[string]struct{ content, want string }{
+		"empty":                   {"", ""},
+		"indented":                {"  a\n\tb\u00a0\n", "a\nb\n"},
+		"joined without newline":  {"-----END X----------BEGIN X-----\n", two},
+		"joined with second mark": {"\ufeff-----END X-----\r\n\ufeff-----BEGIN X-----\r\n", two},
+		"commented out":           {"# -----BEGIN X-----\n", "# -----BEGIN X-----\n"},
+		"not text":                {"0\x82\x00 \r\n ", "0\x82\x00 \r\n "},
+	} {
+		if got := string(Tidy([]byte(c.content))); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAppendBeginsANewLine(t *testing.T) {
+	for text, want := range map[string]string{"": "z\n", "a": "a\nz\n", "a\n": "a\nz\n", "a\r\nb": "a\r\nb\r\nz\n"} {
+		if got := string(Append([]byte(text), []byte("z\n"))); got != want {
+			t.Errorf("after %q: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package secrets
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+)
+
+// namedValue matches a name and its value in JSON, YAML, TOML, INI, XML or PHP. It captures the name, and the value:
+// in double quotes, in single quotes, or bare.
+var namedValue = regexp.MustCompile(`([\w.-]+)["']?[ \t]*(?:=>|[:=>])[ \t]*` +
+	`("(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'<{\[][^\s<]*)`)
+
+// namedSecrets returns the values whose names show that they are secret, however short they are.
+func namedSecrets(text string) (values []string) {
+	for _, match := range namedValue.FindAllStringSubmatch(text, -1) {
+		name, value := match[1], match[2]
+		if !HoldsSecret(name) {
+			continue
+		}
+		for _, form := range formsOf(value) {
+			if !publicKey.MatchString(form) && !isLocalPath(form) {
+				values = append(values, form)
+			}
+		}
+	}
+	return values
+}
+
+// formsOf returns a value as it is written, and as a program may have parsed it.
+func formsOf(value string) []string {
+	var unescaped string
+	if json.Unmarshal([]byte(value), &unescaped) == nil {
+		return []string{strings.Trim(value, `"`), unescaped}
+	}
+	if value[0] == '"' || value[0] == '\'' {
+		return []string{value[1 : len(value)-1]}
+	}
+	return []string{value, strings.TrimRight(value, ",;}]")}
+}
