@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"maps"
@@ -16,6 +17,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
 
@@ -292,7 +294,7 @@ func (c *Config) Missing() error {
 		var keys []age.Identity
 		text, err := ReadKey(r.EncryptionKeyFile)
 		if err == nil {
-			keys, err = age.ParseIdentities(strings.NewReader(text))
+			keys, err = age.ParseIdentities(bytes.NewReader(usertext.Tidy([]byte(text))))
 		}
 		switch {
 		case err != nil:

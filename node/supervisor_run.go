@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/antelope/genesisfile"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodehistory"
 	"roundtable/internal/lib/backoff"
@@ -201,6 +202,10 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 		}
 	}
 	args, err := layout.protectForeignFiles(s.args(p))
+	if err != nil {
+		return nil, nil, err
+	}
+	args, err = genesisfile.Readable(args, s.cfg.ConfigDir)
 	if err != nil {
 		return nil, nil, err
 	}

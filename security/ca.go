@@ -16,6 +16,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"roundtable/internal/lib/usertext"
 )
 
 // CA signs the members' certificates. Every cluster has its own and trusts no other.
@@ -163,7 +165,7 @@ func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 // ParseCertificates parses all certificates in a PEM file, which must have at least one.
 func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var list []*x509.Certificate
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(usertext.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != certBlock {
 			return nil, fmt.Errorf("found a %s in a file that must contain only certificates", strings.ToLower(block.Type))
 		}
@@ -181,7 +183,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 
 // parseKey parses a private key written by us or by openssl ecparam.
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(usertext.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
 		var key crypto.PrivateKey
 		var err error
 		switch block.Type {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"roundtable/internal/lib/usertext"
 )
 
 // Config configures a CertManager.
@@ -257,7 +259,7 @@ func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 		}
 		for _, c := range cas {
 			if !slices.Contains(known, Fingerprint(c)) {
-				bundle = append(bundle, certPEM(c.Raw)...)
+				bundle = usertext.Append(bundle, certPEM(c.Raw))
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 )
 
 // Files holds the paths of a member's TLS files. CAKey exists on the founder, and wherever the operator copied it.
@@ -55,7 +55,7 @@ func NewGossipKey() []byte {
 // of them decrypt.
 func ParseGossipKeys(text []byte) ([][]byte, error) {
 	var keys [][]byte
-	for _, line := range strings.Fields(string(text)) {
+	for _, line := range strings.Fields(string(usertext.Tidy(text))) {
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(key) != GossipKeySize {
 			return nil, fmt.Errorf("security: a gossip key must be %d bytes in base64, on a line of its own", GossipKeySize)
@@ -86,7 +86,7 @@ func (f Files) read() (*credentials, error) {
 		if err := redact.CheckPath(file); err != nil && file == f.Key {
 			return nil, fmt.Errorf("security: tls.key: %w", err)
 		}
-		b, err := textlimit.ReadFile(file)
+		b, err := usertext.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("security: %w", err)
 		}
@@ -94,7 +94,7 @@ func (f Files) read() (*credentials, error) {
 	}
 	pair, err := tls.X509KeyPair(m.text[1], m.text[2])
 	if err != nil {
-		if b, readErr := textlimit.ReadFile(f.nextKey()); readErr == nil {
+		if b, readErr := usertext.Read(f.nextKey()); readErr == nil {
 			if pair, err = tls.X509KeyPair(m.text[1], b); err == nil {
 				m.text[2] = b
 				if err := os.Rename(f.nextKey(), f.Key); err != nil {
@@ -217,14 +217,14 @@ func (f Files) lock() (unlock func(), err error) {
 
 // ca loads the CA with its key, and the bundle of trusted CAs.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
-	key, err := textlimit.ReadFile(f.CAKey)
+	key, err := usertext.Read(f.CAKey)
 	if errors.Is(err, fs.ErrNotExist) || f.CAKey == "" {
 		return nil, nil, ErrNoCA
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
-	if bundle, err = textlimit.ReadFile(f.CA); err != nil {
+	if bundle, err = usertext.Read(f.CA); err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
 	ca, err = LoadCA(bundle, key)

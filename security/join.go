@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"roundtable/internal/lib/usertext"
 )
 
 // joinPrefix is the start of every join string.
@@ -44,6 +46,7 @@ func (j Join) String() string { return fmt.Sprintf("join of %s through %v", j.Me
 // ParseJoin parses a join string, ignoring any whitespace that was copied along with it.
 func ParseJoin(text string) (Join, error) {
 	var j Join
+	text = string(usertext.Decode([]byte(text))) // it may come from a file
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), joinPrefix)
 	if !ok || len(rest) > maxJoin {
 		return j, fmt.Errorf("%w: it must begin with %s", ErrJoin, joinPrefix)

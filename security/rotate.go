@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 )
 
 // A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member
@@ -32,7 +32,7 @@ func (f Files) LastCA() string {
 // NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent,
 // and does not need the old key, which may be lost.
 func (f Files) NewCA(cluster string, now time.Time) error {
-	bundle, err := textlimit.ReadFile(f.CA)
+	bundle, err := usertext.Read(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
@@ -60,26 +60,26 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	return durable.Write(f.CA, append(bundle, ca.Cert()...))
+	return durable.Write(f.CA, usertext.Append(bundle, ca.Cert()))
 }
 
 // UseCA makes the next CA the signing one. The previous CA's key is kept next to it.
 func (f Files) UseCA() error {
-	next, err := textlimit.ReadFile(f.nextCAKey())
+	next, err := usertext.Read(f.nextCAKey())
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("security: there is no next CA: %s", f.nextCAKey())
 	}
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
-	bundle, err := textlimit.ReadFile(f.CA)
+	bundle, err := usertext.Read(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
 	if _, err := LoadCA(bundle, next); err != nil {
 		return err
 	}
-	last, err := textlimit.ReadFile(f.CAKey)
+	last, err := usertext.Read(f.CAKey)
 	if err == nil {
 		err = durable.Write(f.previousCAKey(), last)
 	}

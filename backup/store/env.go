@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
 
@@ -129,5 +129,5 @@ func readNamedFile(variable, path string) ([]byte, error) {
 	if err := redact.CheckPath(path); err != nil {
 		return nil, fmt.Errorf("%s must be the path of a file: %w", variable, err)
 	}
-	return textlimit.ReadFile(path)
+	return usertext.Read(path)
 }

@@ -1,12 +1,15 @@
 package worker
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"filippo.io/age"
+
+	"roundtable/internal/lib/usertext"
 )
 
 // NewKey generates an age identity file with one identity, as age-keygen does, and returns it with its recipient.
@@ -25,7 +28,7 @@ var errKey = errors.New("it is not an age identity file")
 // keys parses the identity file, and returns the identities to decrypt with and the recipients to encrypt for.
 func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err error) {
 	if r.Key != "" {
-		if all, err = age.ParseIdentities(strings.NewReader(r.Key)); err != nil {
+		if all, err = age.ParseIdentities(bytes.NewReader(usertext.Tidy([]byte(r.Key)))); err != nil {
 			return nil, nil, errKey
 		}
 	}

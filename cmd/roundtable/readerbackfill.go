@@ -16,8 +16,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/lib/textlimit"
 	"roundtable/node/reader"
+	"roundtable/textfile"
 )
 
 var listComment = regexp.MustCompile(`(^|\s)#.*|^\s*(;|//).*`)
@@ -92,7 +92,7 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 		if out == "" || !cmd.Flags().Changed("index") {
 			return exit.Usagef("add --out STORE and --index NUMBER", "a backfill needs a store and a range")
 		}
-		plan, err := textlimit.ReadFile(args[0])
+		plan, err := textfile.Read(args[0])
 		if err != nil {
 			return exit.New(exit.Failed, err.Error(), "create the plan with: roundtable reader plan")
 		}
@@ -104,7 +104,7 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 			return exit.From(exit.Usage, err)
 		}
 		if template != "" {
-			text, err := textlimit.ReadFile(template)
+			text, err := textfile.Read(template)
 			if err != nil {
 				return exit.New(exit.Failed, err.Error(), "--nodeos-config takes a file in the format of nodeos' config.ini")
 			}

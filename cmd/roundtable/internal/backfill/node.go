@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/download"
+	"roundtable/internal/antelope/genesisfile"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/child"
@@ -60,6 +62,10 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	if err != nil {
 		return nil, err
 	}
+	source, err := genesisfile.Readable([]string{flag, path}, configDir)
+	if err != nil {
+		return nil, err
+	}
 	// Use arbitrary free ports, so that ranges can share a host.
 	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -77,8 +83,9 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 		return nil, err
 	}
 	defer deepMind.Close()
-	cmd := exec.CommandContext(ctx, j.Nodeos, "--config-dir", configDir, "--data-dir", filepath.Join(dir, "data"),
-		flag, path, "--http-server-address", http, "--p2p-listen-endpoint", "127.0.0.1:0")
+	folders := []string{"--config-dir", configDir, "--data-dir", filepath.Join(dir, "data")}
+	addresses := []string{"--http-server-address", http, "--p2p-listen-endpoint", "127.0.0.1:0"}
+	cmd := exec.CommandContext(ctx, j.Nodeos, slices.Concat(folders, source, addresses)...)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{deepMind}
 	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
 	if err != nil {

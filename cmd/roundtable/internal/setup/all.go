@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/node/k1"
 	"roundtable/security"
@@ -179,7 +180,7 @@ func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
 		return nil
 	}
 	genesis, err := readOrCreate(filepath.Join(founder.home, "genesis.json"), func() ([]byte, error) {
-		private, err := k1.ParsePrivate(strings.TrimSpace(string(key)))
+		private, err := k1.ParsePrivate(strings.TrimSpace(string(usertext.Decode(key))))
 		if err != nil {
 			return nil, errors.New("the demo chain's key is damaged")
 		}

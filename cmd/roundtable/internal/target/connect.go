@@ -18,7 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -68,7 +68,7 @@ func TLSConfig(ca string) (*tls.Config, error) {
 	if ca == "" {
 		return cfg, nil
 	}
-	text, err := textlimit.ReadFile(ca)
+	text, err := usertext.Read(ca)
 	if err != nil {
 		return nil, exit.Usagef(CAHint, "%v", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/textfile"
 )
 
 // Contexts is the file contexts.toml: named profiles, one of them current. It may contain tokens, so only its owner may
@@ -61,6 +63,10 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 	text, err := textlimit.ReadAll(f, all.file)
 	if err != nil {
 		return nil, err
+	}
+	text, err = textfile.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", all.file, err)
 	}
 	if err := textlimit.CheckTOML(text); err != nil {
 		return nil, exit.New(exit.Failed, all.file+": "+err.Error(), "create it again: roundtable context add")

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/usertext"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -123,9 +124,7 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	if decoded, err := textfile.Decode(text); err == nil { // PowerShell redirects as UTF-16
-		text = decoded
-	}
+	text = usertext.Tidy(text) // PowerShell redirects as UTF-16
 	block, _ := pem.Decode(text)
 	switch {
 	case len(text) == 0:

@@ -14,6 +14,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/config"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/usertext"
 	"roundtable/node/k1"
 	"roundtable/textfile"
 )
@@ -122,9 +123,7 @@ func readHostKeys(c *config.Config) hostKeys {
 
 // find describes the host key that content contains, or returns "".
 func (k hostKeys) find(content []byte) string {
-	if text, err := textfile.Decode(content); err == nil {
-		content = text
-	}
+	content = usertext.Decode(content)
 	signs := func(key k1.PublicKey) bool { return slices.Contains(k.signing, key) }
 	switch {
 	case blsKeyPattern.Match(content):

@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/usertext"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )
@@ -60,7 +61,7 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []
 	}
 	p.note("the backups in %s may need this host's key, so the key file has both keys. Copy the settings from this host "+
 		"to all others, and keep a safe copy of that file", repository)
-	return fmt.Appendf(nil, "%s\n%s\n", bytes.TrimSpace(text), strings.Join(lost, "\n"))
+	return usertext.Append(text, []byte(strings.Join(lost, "\n")+"\n"))
 }
 
 // addFixedFile adds a file that cannot be relocated: it is in the jobs folder, or another file references its absolute

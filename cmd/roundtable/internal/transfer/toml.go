@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"roundtable/internal/lib/usertext"
 )
 
 // statement is a table's header or an assignment, with its position in the text.
@@ -61,13 +63,8 @@ func setKey(text []byte, key string, value []byte) []byte {
 	if value == nil {
 		return text
 	}
-	newline := "\n"
-	if bytes.Contains(text, []byte("\r\n")) {
-		newline = "\r\n"
-	}
-	if !bytes.HasSuffix(text, []byte("\n")) {
-		text = slices.Concat(text, []byte(newline))
-	}
+	newline := usertext.Newline(text)
+	text = usertext.Append(text, nil) // end the last line
 	at, name := len(text), newline+"["+section+"]"+newline+key[dot+1:]
 	if last != nil {
 		at, name = last.end+bytes.IndexByte(text[last.end:], '\n')+1, strings.TrimPrefix(key, last.table+".")

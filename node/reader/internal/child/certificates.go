@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/internal/lib/usertext"
 	"roundtable/logkey"
 	"roundtable/security"
 )
@@ -72,12 +73,24 @@ func (c *certificates) loadPublic() error {
 	if !job.TLS || job.Cert == "" {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(job.Cert, job.Key)
+	pair, err := readKeyPair(job.Cert, job.Key)
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", job.Cert, job.Key, err)
 	}
 	c.public = &pair
 	return nil
+}
+
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := usertext.Read(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := usertext.Read(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // server returns the listener's configuration, nil if there is no certificate.

@@ -1,0 +1,60 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/internal/lib/textlimit"
+	"roundtable/test/files"
+)
+
+// A member's files work however they were saved, and both ways of adding a CA keep the one that was there.
+func TestFilesAsUsersSaveThem(t *testing.T) {
+	for form := range files.AsSaved("") {
+		t.Run(form, func(t *testing.T) {
+			ca := must(NewCA("t", time.Now()))(t)
+			f1 := founder(t, ca, "m1", MemberLife)
+			f2 := InHome(t.TempDir())
+			issue(t, f2, ca, "m2", MemberLife)
+			for _, file := range []string{f1.CA, f1.CAKey, f1.Cert, f1.Key, f2.CA, f2.Cert, f2.Key} {
+				files.Write(t, file, files.AsSaved(files.Read(t, file))[form])
+			}
+			if _, err := LoadCA([]byte(files.Read(t, f1.CA)), []byte(files.Read(t, f1.CAKey))); err != nil {
+				t.Errorf("got %v, want the CA", err)
+			}
+			k1 := must(Open(Config{Files: f1, Member: "m1"}))(t)
+			ask := func(_ context.Context, request []byte) (Issued, error) { return k1.Sign(request, "m2") }
+			k2 := must(Open(Config{Files: f2, Member: "m2", Ask: ask}))(t)
+
+			if err := errors.Join(f1.NewCA("t", time.Now()), k1.Reload(), k2.Renew(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+			for member, k := range map[string]*CertManager{"m1": k1, "m2": k2} {
+				if got := k.CAs(); len(got) != 2 {
+					t.Errorf("%s: got %v, want two CAs", member, got)
+				}
+			}
+		})
+	}
+}
+
+func TestGossipKeyAsUsersSaveIt(t *testing.T) {
+	for form, saved := range files.AsSaved(string(NewGossipKey())) {
+		if keys, err := ParseGossipKeys([]byte(saved)); err != nil || len(keys) != 1 {
+			t.Errorf("%s: got %d keys and %v, want one key", form, len(keys), err)
+		}
+	}
+}
+
+func TestJoinStringAsUsersSaveIt(t *testing.T) {
+	want := join()
+	for form, saved := range files.AsSaved(want.Text() + "\n") {
+		line, _ := textlimit.ReadLine(strings.NewReader(saved)) // a missing newline is reported with the line
+		if got, err := ParseJoin(line); err != nil || got.Member != want.Member {
+			t.Errorf("%s: got member %q and %v, want %q", form, got.Member, err, want.Member)
+		}
+	}
+}
