@@ -333,7 +333,8 @@ func (s *Sandbox) StartMember(m *Member) error {
 
 // start starts the member's process; log is the name of a file in its home.
 func (m *Member) start(program string, args []string, log string, env []string) error {
-	p, err := startProcess(m.namespace.Load(), program, args, m.Home, filepath.Join(m.Home, log), env)
+	workDir := filepath.Dir(m.Home) // a service does not run in its home either
+	p, err := startProcess(m.namespace.Load(), program, args, workDir, filepath.Join(m.Home, log), env)
 	if err != nil {
 		return err
 	}

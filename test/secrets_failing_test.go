@@ -83,7 +83,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	run(upgrade("v1.2.2"), "upgrade.hook")
 
 	b.Stop(m3)
-	box.Must(t, os.RemoveAll(filepath.Join(m3.Home, "node", "data")))
+	box.Must(t, box.DeleteData(m3))
 	l.plant(m3, "bootstrap")
 	l.set(m3, "bootstrap.archive", nil) // the sources of its data take turns
 	l.set(m3, "bootstrap.sha256", strings.Repeat("a", 64))

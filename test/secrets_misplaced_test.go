@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -53,7 +52,7 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 	l.misplaceInFlags()
 	b.Stop(m)
 	b.Stop(reader)
-	box.Must(t, os.RemoveAll(filepath.Join(m.Home, "node", "data"))) // so that [bootstrap] applies
+	box.Must(t, box.DeleteData(m)) // so that [bootstrap] applies
 	l.set(m, "backup.repositories.far.url", "file://"+t.TempDir())
 	l.set(m, "last_resort", map[string]any{
 		"missed_rounds": 100, "chain_id": strings.Repeat("a", 64), "permission": l.producer + "@unreg",

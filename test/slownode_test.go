@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // A node that works for twice the configured limit is waited for, but not beyond a limit in the request.
@@ -52,7 +53,7 @@ func TestLongSnapshotsTakeTurns(t *testing.T) {
 				problems[a.Code] = time.Now()
 			}
 		}
-		made, _ := filepath.Glob(filepath.Join(b.Dir, "m?", "node", "data", "snapshots", "local", "*.bin"))
+		made, _ := filepath.Glob(setup.FoldersOf(filepath.Join(b.Dir, "m?")).Path("snapshots/local/*.bin"))
 		if !began || len(made) < len(b.Members) {
 			return errors.Join(err, fmt.Errorf("%d are there; progress was shown: %t", len(made), began))
 		}

@@ -35,7 +35,7 @@ func TestNodeStopsCleanlyWithItsKeeper(t *testing.T) {
 		return fmt.Errorf("node %d lives: %w", node, err)
 	})
 	t.Logf("the node died within %v", took.Round(time.Millisecond))
-	if _, err := os.Stat(filepath.Join(holder.Home, "node/data/blocks/reversible/fork_db.dat")); err != nil {
+	if _, err := os.Stat(box.DataPath(holder, "blocks/reversible/fork_db.dat")); err != nil {
 		t.Errorf("its stop was not clean: %v", err)
 	}
 	took = box.Eventually(t, 10*time.Second, "another holder", b.CheckOneHolder)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -86,7 +85,7 @@ func (b *sandbox) fromSnapshot(m *drill.Member) {
 	b.T.Helper()
 	box.Must(b.T, b.Remember(b.T.Context()))
 	b.Stop(m)
-	box.Must(b.T, os.RemoveAll(data(m)))
+	box.Must(b.T, box.DeleteData(m))
 	box.Must(b.T, b.StartMember(m))
 	b.AwaitHealthy()
 	if first := firstOf(b.T, m); first <= 2 {

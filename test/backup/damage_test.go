@@ -60,7 +60,7 @@ func last(size int64) int64 { return size - 1 }
 // finds applies damage, checks that a restore and the command detect it and that the catalogue has the given state, and reverts it.
 func (b *sandbox) finds(one wire.Backup, m *drill.Member, state fsm.BackupState, damage, undo func()) {
 	b.T.Helper()
-	nodes, files := b.NodePIDs(), b.contents(data(m))
+	nodes, files := b.NodePIDs(), b.dataFiles(m)
 	damage()
 	o := b.AwaitOperation(b.StartOperation(box.Restore(one.ID, wire.RestoreRequest{Member: m.ID, Limit: limit})), endTime)
 	if step := o.Steps[len(o.Steps)-1].Name; o.Outcome != "failed" || step != fsm.StepFetch || o.Reason == "" {
@@ -89,12 +89,12 @@ func (b *sandbox) untouched(m *drill.Member, nodes map[string]int, files map[str
 	if now := b.NodePIDs(); !maps.Equal(nodes, now) {
 		b.T.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 	}
-	now := b.contents(data(m))
+	now := b.dataFiles(m)
 	for name, inode := range files {
-		if strings.HasPrefix(name, filepath.Join(data(m), "restore")) { // fetched earlier
+		if strings.HasPrefix(name, box.DataPath(m, "restore")) { // fetched earlier
 			continue
 		}
-		if snapshots := filepath.Join(data(m), "snapshots"); filepath.Dir(name) == snapshots && now[name] == 0 {
+		if snapshots := box.DataPath(m, "snapshots"); filepath.Dir(name) == snapshots && now[name] == 0 {
 			name = filepath.Join(snapshots, "local", filepath.Base(name)) // where a routine snapshot is kept
 		}
 		if now[name] != inode {

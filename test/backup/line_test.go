@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +42,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 	holder, standby := b.Get(b.View().Holder()), b.standby()
 	noise := make([]byte, size)
 	_, _ = rand.Read(noise)
-	box.Must(t, os.WriteFile(filepath.Join(standby.Home, "node/data/state/noise.bin"), noise, 0o600))
+	box.Must(t, os.WriteFile(box.DataPath(standby, "state/noise.bin"), noise, 0o600))
 	b.serveStoreAt(holder)
 	others := []*wan.Host{b.host(standby), b.host(b.standby(standby.ID))}
 	line, err := wan.Connect(t.Context(), config, others, []*wan.Host{b.host(holder)})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/lib/child"
 	"roundtable/test/box"
+	"roundtable/test/setup"
 )
 
 // comesUp restores a backup into a folder without the managers, starts a node on it, and waits until it has the head of the members' nodes.
@@ -100,5 +102,12 @@ func (b *sandbox) contents(dir string) map[string]uint64 {
 	return files
 }
 
-// data is the folder of a member's node.
-func data(m *drill.Member) string { return filepath.Join(m.Home, "node", "data") }
+// dataFiles is contents for all folders of a member's node.
+func (b *sandbox) dataFiles(m *drill.Member) map[string]uint64 {
+	b.T.Helper()
+	all := map[string]uint64{}
+	for _, dir := range setup.FoldersOf(m.Home).All() {
+		maps.Copy(all, b.contents(dir))
+	}
+	return all
+}

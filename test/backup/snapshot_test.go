@@ -23,6 +23,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // The parts of a provider's URL that must not be found afterwards.
@@ -118,12 +119,10 @@ func (b *sandbox) beginHanging(m *drill.Member, p *provider) string {
 	return regexp.MustCompile(`operation (\d+)`).FindStringSubmatch(out)[1]
 }
 
-func dataOf(m *drill.Member, name string) string { return filepath.Join(m.Home, "node", "data", name) }
-
 func (b *sandbox) awaitFiles(m *drill.Member, pattern string, want int) {
 	b.T.Helper()
 	b.Eventually(20*time.Second, pattern, func(context.Context) error {
-		if got, _ := filepath.Glob(dataOf(m, pattern)); len(got) != want {
+		if got, _ := filepath.Glob(box.DataPath(m, pattern)); len(got) != want {
 			return fmt.Errorf("got %v, want %d files", got, want)
 		}
 		return nil
@@ -171,9 +170,9 @@ func TestRestoreSnapshot(t *testing.T) {
 	b.restoreFrom(m, p.url, 0, "done")
 	b.awaitFiles(m, "snapshots/local/"+name, 1)
 
-	own := filepath.Join(b.Dir, "own.bin")
+	own := filepath.Join(b.Dir, setup.SnapshotName("own.bin"))
 	files.Write(t, own, string(snapshot))
-	b.restoreFrom(m, "own.bin", 0, "done")
+	b.restoreFrom(m, filepath.Base(own), 0, "done")
 	if got := files.Read(t, own); got != string(snapshot) {
 		t.Errorf("the operator's file has changed: got %d bytes, want %d", len(got), len(snapshot))
 	}
@@ -274,7 +273,7 @@ func TestRestoreSnapshotToAnEmptyNode(t *testing.T) {
 	}
 	file := filepath.Join(m.Home, "config.toml")
 	files.Write(t, file, regexp.MustCompile(`"--genesis-json", *"[^"]*",`).ReplaceAllString(files.Read(t, file), ""))
-	box.Must(t, errors.Join(os.RemoveAll(dataOf(m, "")), b.StartMember(m)))
+	box.Must(t, errors.Join(box.DeleteData(m), b.StartMember(m)))
 	b.Eventually(endTime, "the manager's answer", func(ctx context.Context) error {
 		_, err := m.APIClient().Overview(ctx)
 		return err

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"roundtable/test/setup"
 )
 
 // given is the folder in ROUNDTABLE_PROGRAMS: CI builds the programs once for all packages. The programs must not inherit the
@@ -25,6 +27,10 @@ var given = sync.OnceValue(func() string {
 // that need the programs are skipped.
 func Main(m *testing.M, dir *string, programs ...string) int {
 	flag.Parse()
+	if err := setup.UseOwnHostsFile(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	if *dir = given(); *dir != "" || testing.Short() {
 		return m.Run()
 	}

@@ -17,6 +17,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/feature/keeper"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // Box is the sandbox of one test. Its methods must be called from the test's goroutine.
@@ -24,6 +25,9 @@ type Box struct {
 	*drill.Sandbox
 	T     *testing.T
 	First uint64 // the first slot that CheckSlots looks at
+
+	custom        *customSetup // nil in the default setup
+	hasNamespaces bool
 }
 
 // New creates a sandbox without starting it. programs is the folder with the binaries (see test/binaries). The
@@ -36,9 +40,14 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 	dir, err := os.MkdirTemp("", "rt-")
 	Must(t, err)
 	o.Dir, o.Roundtable, o.Nodeos = dir, filepath.Join(programs, "roundtable"), cmp.Or(o.Nodeos, filepath.Join(programs, "simnodeos"))
+	custom := newCustomSetup(t, &o)
 	s, err := drill.NewSandbox(o)
 	Must(t, err)
-	b, began := &Box{Sandbox: s, T: t}, time.Now()
+	for _, m := range s.Managers() {
+		setup.LinkHome(t, m.Home)
+	}
+	b := &Box{Sandbox: s, T: t, custom: custom, hasNamespaces: o.Namespaces}
+	began := time.Now()
 	WatchStalls(t)
 	key := strings.TrimSpace(files.Read(t, b.KeyFile()))
 	t.Cleanup(func() {
@@ -103,47 +112,44 @@ func (b *Box) ForSubtest(t *testing.T) *Box {
 func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 	b.T.Helper()
 	for _, m := range b.Managers() {
-		file := filepath.Join(m.Home, "config.toml")
-		text := files.Read(b.T, file)
+		text := ReadConfig(b.T, m)
 		if node != nil {
 			text = strings.Replace(text, "[node]\n", "[node]\n"+node(m), 1)
 		}
 		if sections != nil {
 			text += "\n" + sections(m)
 		}
-		files.Write(b.T, file, text)
+		WriteConfig(b.T, m, text)
 	}
 }
 
 // EditConfig replaces regular expressions in a member's config.toml. Each of them must match.
 func EditConfig(t *testing.T, m *drill.Member, changes map[string]string) {
 	t.Helper()
-	file := filepath.Join(m.Home, "config.toml")
-	text := files.Read(t, file)
+	text := ReadConfig(t, m)
 	for pattern, to := range changes {
 		p := regexp.MustCompile(pattern)
 		if !p.MatchString(text) {
-			t.Fatalf("%s has no %s", file, pattern)
+			t.Fatalf("the config.toml of %s has no %s", m.Home, pattern)
 		}
 		text = p.ReplaceAllString(text, to)
 	}
-	files.Write(t, file, text)
+	WriteConfig(t, m, text)
 }
 
 // AddNodeArgs adds command-line arguments to every member's nodeos.
 func (b *Box) AddNodeArgs(args func(m *drill.Member) []string) {
 	b.T.Helper()
 	for _, m := range b.Managers() {
-		file := filepath.Join(m.Home, "config.toml")
 		quoted := ""
 		for _, a := range args(m) {
 			quoted += fmt.Sprintf("%q, ", a)
 		}
-		text := files.Read(b.T, file)
+		text := ReadConfig(b.T, m)
 		if !strings.Contains(text, "\nargs = [") {
 			b.T.Fatal("the configuration has no arguments to add to")
 		}
-		files.Write(b.T, file, strings.Replace(text, "\nargs = [", "\nargs = ["+quoted, 1))
+		WriteConfig(b.T, m, strings.Replace(text, "\nargs = [", "\nargs = ["+quoted, 1))
 	}
 }
 

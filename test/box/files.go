@@ -22,10 +22,11 @@ func FreeAddress(t *testing.T) string {
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-// Grep finds the files below a folder that contain the text, ignoring the nodes' sparse database files.
+// Grep finds the files below a folder that contain the text, ignoring the nodes' sparse database files. The folder may
+// be a symbolic link.
 func Grep(t *testing.T, dir, text string) (found []string) {
 	t.Helper()
-	if err := filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
+	if err := filepath.WalkDir(dir+"/", func(file string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // deleted meanwhile
 			return nil
 		}

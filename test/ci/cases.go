@@ -10,6 +10,7 @@ import (
 
 	"roundtable/test/sample"
 	"roundtable/test/seed"
+	"roundtable/test/setup"
 )
 
 // seedsPerSample keeps the seeds of two samples apart, because some tests count upwards from theirs.
@@ -17,9 +18,10 @@ const seedsPerSample = 1000
 
 // cases says which cases the exhaustive and the random tests of a step run.
 type cases struct {
-	Sample int  `json:"sample"`
-	Seed   int  `json:"seed"`
-	Whole  bool `json:"whole"`
+	Sample int    `json:"sample"`
+	Seed   int    `json:"seed"`
+	Whole  bool   `json:"whole"`
+	Setup  string `json:"setup,omitempty"` // "" for a step that has only the default setup
 }
 
 // chooseSample returns the sample of an interrupted run, or else the day's.
@@ -40,7 +42,11 @@ func (f *fullRun) casesOf(p plannedStep) cases {
 	if given, err := strconv.Atoi(os.Getenv(seed.Variable)); err == nil {
 		c.Seed = given
 	}
-	if f.again || p.oneIn == 0 && !p.seeded {
+	if p.setups {
+		c.Setup = cmp.Or(os.Getenv(setup.Variable), setupOf(f.sample, p.oneIn))
+	}
+	alwaysTheSame := p.oneIn == 0 && !p.seeded && !p.setups
+	if f.again || alwaysTheSame {
 		return c
 	}
 	for _, t := range p.all() {
@@ -53,9 +59,25 @@ func (f *fullRun) casesOf(p plannedStep) cases {
 	return c
 }
 
-// applyCases gives a step its seeds, and reduces it to the sample.
+// setupOf returns the setup whose turn it is. If a step runs one of an even number of parts, the setup changes only after
+// all of them, because each part would otherwise always meet the same one.
+func setupOf(sample, oneIn int) string {
+	turn := sample
+	if oneIn > 0 && oneIn%2 == 0 {
+		turn = sample / oneIn
+	}
+	if turn%2 == 0 {
+		return setup.Default
+	}
+	return setup.Custom
+}
+
+// applyCases gives a step its setup and its seeds, and reduces it to the sample.
 func (f *fullRun) applyCases(p plannedStep, c cases) plannedStep {
-	p.env = slices.Clone(p.env)
+	p.env = append(slices.Clone(p.env), setup.Variable+"="+c.Setup)
+	if c.Setup == setup.Custom {
+		f.suites[p.suite].hasCustomSetup = true
+	}
 	if p.seeded {
 		p.env = append(p.env, fmt.Sprint("RAPID_SEED=", c.Seed), fmt.Sprint(seed.Variable, "=", c.Seed))
 		if p.exact {

@@ -20,6 +20,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"roundtable/test/setup"
 )
 
 func main() {
@@ -72,6 +74,7 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 	if path := os.Getenv(nodeosVariable); path != "" && len(o.nodeos) == 0 {
 		err = o.addNodeos(path)
 	}
+	err = cmp.Or(err, setup.Check(os.Getenv(setup.Variable)))
 	switch {
 	case slices.Contains(suites, realSuite) && len(o.nodeos) == 0:
 		err = cmp.Or(err, errors.New(noNodeos))

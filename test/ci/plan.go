@@ -39,6 +39,7 @@ type step struct {
 	onDisk  bool   // with clusters: their files are not in memory
 	docker  bool   // with clusters: the tests start containers, and have their own queue
 	seeded  bool   // the tests get the seeds of the run's sample
+	setups  bool   // the tests take the two setups of test/setup in turn; otherwise they have the default one
 	oneIn   int    // if set, the tests run one of this many cases: see test/sample
 	byTest  bool   // with oneIn: each test is one case
 }

@@ -21,6 +21,9 @@ const seededPackages = "manager/announce " +
 // releasedCommits are those from which the suite releases upgrades.
 const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1 ef01500 05a9a45 7710519"
 
+// s3Server builds the store that the custom setup and some tests need.
+const s3Server = "make -s versitygw"
+
 // A cluster takes between a seventh and a quarter of a CPU, so two CPUs carry this many.
 const clustersAtOnce = 7
 
@@ -78,20 +81,21 @@ var fastTier = []suite{
 // fullTier has the suites of .ci/full. Without recorded durations, tests start in this order, so long ones come first.
 var fullTier = []suite{
 	{"episodes", []step{
-		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
+		{prepare: s3Server, clusters: clustersAtOnce, onDisk: true, setups: true, tests: []selection{
 			{packages: "test/episodes", names: "KnownEpisodes", clusters: 4},
 			{packages: "test/episodes", names: "TheDefaultWaitOutlastsALateCrash", clusters: 2},
 		}},
-		{clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 3, tests: []selection{
+		{prepare: s3Server, clusters: clustersAtOnce, onDisk: true, setups: true, seeded: true, oneIn: 3, tests: []selection{
 			{packages: "test/episodes", clusters: 2},
 		}},
-		{extra: true, variant: "relays", clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 3,
-			env:   []string{"ROUNDTABLE_TEST_NO_PRODUCER=1"},
-			tests: []selection{{packages: "test/episodes", names: "Random.*", clusters: 2}}},
+		{extra: true, variant: "relays", clusters: clustersAtOnce, onDisk: true, setups: true, seeded: true, oneIn: 3,
+			prepare: s3Server,
+			env:     []string{"ROUNDTABLE_TEST_NO_PRODUCER=1"},
+			tests:   []selection{{packages: "test/episodes", names: "Random.*", clusters: 2}}},
 	}},
 	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
 		tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
-	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, tests: []selection{
+	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, setups: true, tests: []selection{
 		// The simulated line and the flood of requests each keep a core busy.
 		{packages: "test/backup test", names: "BackupOnASharedLine BadRequests", clusters: clustersAtOnce},
 		{packages: "test/drills", names: "KillsAfter.*", clusters: 4},
@@ -99,11 +103,11 @@ var fullTier = []suite{
 		{packages: "test/backup", names: "SeededKills", clusters: 2},
 		{packages: clusterPackages},
 	}}}},
-	{"cures", []step{{clusters: clustersAtOnce, oneIn: 2, tests: []selection{
+	{"cures", []step{{prepare: s3Server, clusters: clustersAtOnce, setups: true, oneIn: 2, tests: []selection{
 		{packages: "test/cures", names: "Cures LiveKeys", clusters: 3},
 	}}}},
 	{"kill-points", []step{
-		{prepare: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
+		{prepare: s3Server, clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
 			{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
 			{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
 		}},
@@ -148,6 +152,7 @@ var fullTier = []suite{
 		selection{packages: "test/install", names: "Ansible.*"},
 	)}},
 	{"containers", []step{
+		onBothSetups(inContainers(selection{packages: "test/install", names: "Checklist"})),
 		inContainers(selection{packages: "test/install", names: "ThreeHosts .*"}),
 		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
 			{packages: "test/kubernetes", names: "Pods", clusters: 2},
@@ -200,4 +205,9 @@ func inContainers(tests ...selection) step {
 		clusters: containerTestsAtOnce, docker: true, onDisk: true,
 		tests: tests,
 	}
+}
+
+func onBothSetups(s step) step {
+	s.setups = true
+	return s
 }

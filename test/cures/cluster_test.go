@@ -17,6 +17,7 @@ import (
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 var built string
@@ -103,13 +104,20 @@ func quote(text string) string { return fmt.Sprintf("%q", text) }
 
 func in(m *drill.Member, name string) string { return filepath.Join(m.Home, name) }
 
-func iniOf(m *drill.Member) string { return in(m, "template.ini") }
+const templateName = "template.ini"
 
-// put replaces a file at once, and returns its path. A script is made executable.
+func iniOf(m *drill.Member) string { return in(m, templateName) }
+
+// put replaces a file at once, as the setup's user would save it, and returns its path. A script is made executable.
 func (c *cluster) put(path, text string) string {
 	mode := os.FileMode(0o600)
 	if strings.HasPrefix(text, "#!") {
 		mode = 0o700
+	}
+	if filepath.Base(path) == templateName {
+		text = setup.Template(path, text)
+	} else {
+		text = setup.AsSaved(path, text)
 	}
 	c.must(os.Rename(files.WriteMode(c.T, filepath.Join(filepath.Dir(path), ".new"), text, mode), path))
 	return path
@@ -121,12 +129,12 @@ func (c *cluster) script(name, body string) string {
 
 func (c *cluster) appendTo(path, text string) {
 	old, _ := os.ReadFile(path) // it need not exist
-	c.put(path, string(old)+text)
+	c.put(path, setup.Tidy(string(old))+text)
 }
 
 // write sets keys of a member's config.toml, given as pairs of a key and its value in TOML. "" removes a key.
 func (c *cluster) write(m *drill.Member, pairs ...string) {
-	text := files.Read(c.T, in(m, "config.toml"))
+	text := box.ReadConfig(c.T, m)
 	for i := 0; i < len(pairs); i += 2 {
 		dot := strings.LastIndexByte(pairs[i], '.')
 		header, name := "\n["+pairs[i][:dot]+"]", pairs[i][dot+1:]
@@ -147,6 +155,7 @@ func (c *cluster) try(m *drill.Member, line string) (string, error) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", line)
 	cmd.Dir, cmd.WaitDelay = m.Home, time.Second
 	cmd.Env = []string{"PATH=" + built + ":" + os.Getenv("PATH"), "HOME=" + c.Dir, "ROUNDTABLE_HOME=" + m.Home}
+	cmd.Env = append(cmd.Env, c.Environment()...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -227,7 +236,7 @@ func (c *cluster) snapshotOf(m *drill.Member) string {
 	_, body, err := box.HTTP(c.T.Context(), "POST", m.NodeHTTP()+"/v1/producer/create_snapshot")
 	c.must(err)
 	made := regexp.MustCompile(`/[^"]*\.bin`).FindString(body)
-	path := filepath.Join(c.Dir, filepath.Base(made))
+	path := filepath.Join(files.Mkdir(c.T, c.Dir, "from-"+filepath.Base(made)), setup.SnapshotName(filepath.Base(made)))
 	c.must(os.Rename(made, path))
 	return path
 }

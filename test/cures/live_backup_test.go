@@ -42,7 +42,7 @@ exec `+built+`/simnodeos "$@"`)))
 	c.run(backUp)
 	c.set("backup.scratch", quote(files.Mkdir(c.T, c.Dir, "elsewhere")), "backup.trial_limit", `"2s"`)
 	c.expect("roundtable backup verify latest --trial --queue 1m --wait", "did not start within 2s")
-	const oldStates = "find node/data -path '*aside*' -name shared_memory.bin | wc -l"
+	const oldStates = "find . -path '*aside*' -name shared_memory.bin | wc -l"
 	c.run("roundtable backup restore latest --member m2 --queue 1m --yes --wait")
 	c.expect(oldStates, "^1$")
 	c.set("backup.keep_old", `"1s"`)

@@ -64,7 +64,7 @@ func liveStops(c *cluster) {
 }
 
 func liveSnapshots(c *cluster) {
-	const list = "find node/data/snapshots -name 'snapshot-*.bin'"
+	list := "find " + box.DataPath(c.last, "snapshots") + " -name 'snapshot-*.bin'"
 	c.write(c.last, "node.snapshot_every", `"0s"`)
 	c.up()
 	c.set("node.snapshot_every", `"1m"`, "node.snapshot_accept_downtime", "true", "node.snapshot_keep", "1")

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/setup"
 )
 
 // upWithGrowingStates starts a cluster whose state databases are as full as fill says, as long as they have 1 GiB.
@@ -71,7 +73,7 @@ func aBadPackage(c *cluster) {
 	c.write(c.last, "node.crash_budget", "2")
 	c.wrap(c.last, ":")
 	c.up()
-	c.run("cp " + c.snapshotOf(c.last) + " node/data/snapshots")
+	c.run("cp " + c.snapshotOf(c.last) + " " + box.DataPath(c.last, "snapshots"))
 	c.wrap(c.last, `case "$*" in *--snapshot*|*--replay*) kill -SEGV $$; esac; (sleep 2; kill -SEGV $$) &`)
 	c.alert("program_replaced")
 	c.expect("roundtable restart m2 --wait", "failed")
@@ -117,14 +119,18 @@ func aHostWithoutTheVersion(c *cluster) {
 // The last node comes back with data from before the others' block logs begin.
 func aStrandedNode(c *cluster) {
 	c.up()
-	c.whileStopped(c.last, func() { c.run("cp -a node/data old") })
+	folders := setup.FoldersOf(c.last.Home)
+	c.whileStopped(c.last, func() { c.run("tar -cSPf old.tar --ignore-failed-read " + strings.Join(folders.All(), " ")) })
 	later := drill.SlotNow() + 64
 	c.AwaitHealthy()
 	for _, m := range c.Members[:2] {
 		c.runOn(m, "roundtable backup restore --replace-history --queue 1m --yes --wait --snapshot "+c.snapshotOf(m))
 	}
 	box.AwaitSlot(later)
-	c.whileStopped(c.last, func() { c.run("rm -r node/data && mv old node/data") })
+	c.whileStopped(c.last, func() {
+		c.must(folders.Delete())
+		c.run("tar -xPf old.tar")
+	})
 	a, effect := c.alert("node_stranded"), c.alert("node_without_blocks")
 	c.expect("roundtable doctor", "peers may no longer have block")
 	a.follow("backup restore", "FILE", c.snapshotOf(c.Members[1])).ends()
@@ -164,13 +170,13 @@ func aHistoryWithoutState(c *cluster) {
 	c.appendTo(iniOf(c.last), historyINI)
 	c.up()
 	snapshot := c.snapshotOf(c.last)
-	c.whileStopped(c.last, func() { c.run("rm -r node/data/state") })
+	c.whileStopped(c.last, func() { c.run("rm -r " + box.DataPath(c.last, "state")) })
 	c.alert("snapshot_needed", "configure one that does, or remove it")
 	c.write(c.last, "bootstrap.genesis", "")
 	a := c.alert("snapshot_needed", "put one into")
 	c.run("cp " + snapshot + " " + a.says(`put one into (\S+),`))
 	a.ends()
-	c.expect("find node/data -name trace_history.log", `^node/data/state-history/trace_history.log$`)
+	c.expect("find "+c.last.Home+"/ -name trace_history.log", "^"+box.DataPath(c.last, "state-history/trace_history.log")+"$")
 }
 
 func dataSetAside(c *cluster) {

@@ -14,6 +14,7 @@ import (
 	"roundtable/security"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 func aWrongConfigFile(c *cluster) {
@@ -154,7 +155,11 @@ func aSinglePeer(c *cluster) {
 	c.write(c.last, "node.peers", "["+quote(c.Members[1].P2P())+", "+quote(c.first.P2P())+"]")
 	c.up()
 	a := c.alert("single_point_of_failure", "m2")
-	box.EditConfig(c.T, c.last, map[string]string{`peers = \[`: "${0}" + quote(c.Rest().P2P()) + ", "})
+	if setup.IsCustom() {
+		c.appendTo(iniOf(c.last), "p2p-peer-address = "+c.Rest().P2P()+"\n")
+	} else {
+		box.EditConfig(c.T, c.last, map[string]string{`peers = \[`: "${0}" + quote(c.Rest().P2P()) + ", "})
+	}
 	a.ends()
 }
 

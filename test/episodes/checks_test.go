@@ -59,12 +59,12 @@ func (c *cluster) checkBackups() {
 	}
 }
 
-var temporaryFile = regexp.MustCompile(`/(node/data/(image|restore)|backup/scratch|downloads)/|/snapshots/\.|\.tmp`)
+var temporaryFile = regexp.MustCompile(`/(node/data/(image|restore)|backup/scratch|downloads)/|/snap(shot)?s/\.|\.tmp`)
 
 // findLitter returns the host's temporary files and helper processes.
 func (h *host) findLitter() map[string]bool {
 	litter := map[string]bool{}
-	h.cluster.must(filepath.WalkDir(h.Home, func(path string, entry fs.DirEntry, _ error) error { // files come and go
+	h.cluster.must(filepath.WalkDir(h.Home+"/", func(path string, entry fs.DirEntry, _ error) error { // files come and go
 		if info, err := entry.Info(); err == nil && !info.IsDir() && temporaryFile.MatchString(path) {
 			litter[fmt.Sprint(path, " of ", info.ModTime().Format(time.TimeOnly))] = true
 		}

@@ -198,6 +198,7 @@ func (c *cluster) run(h *host, limit time.Duration, line string) (output string,
 		args = append(args, "--home", h.Home)
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(built, "roundtable"), args...)
+	cmd.Env = append(os.Environ(), c.Environment()...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
 	c.story.Printf("%s$ %s", h.ID, line)
 	out, err := cmd.CombinedOutput()

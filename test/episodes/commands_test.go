@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/durable"
 	"roundtable/node/k1"
 )
 
@@ -125,7 +124,7 @@ func (e *episode) edit(s step) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			h.edit.Store(line)
-			e.must(durable.Write(h.iniFile(), []byte(h.baseINI+line+more)))
+			h.saveINI(line + more)
 		}
 		e.spawn(func() {
 			if s.args[1] == "bad" {

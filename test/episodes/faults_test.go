@@ -90,12 +90,12 @@ func (e *episode) wipe(s step) {
 	defer e.beginFault(h, s)()
 	h.stop()
 	defer h.start()
-	blocks := filepath.Join(h.dataDir(), "blocks")
+	blocks := box.DataPath(h.Member, "blocks")
 	if e.shape.has(mainNet) {
 		blocks = filepath.Join(h.Home, "blocks")
 	}
 	e.must(os.RemoveAll(blocks))
-	e.must(os.RemoveAll(filepath.Join(h.dataDir(), "state")))
+	e.must(os.RemoveAll(box.DataPath(h.Member, "state")))
 }
 
 // lose keeps a host down until no operation waits for it. The operator cancels those that do.
@@ -203,8 +203,14 @@ func (e *episode) idleOthers(s step) {
 	tell("resume")
 }
 
-// hideRepository imitates a share that is not mounted.
+// hideRepository imitates a share that is not mounted, or an outage of the proxy.
 func (e *episode) hideRepository(s step) {
+	if proxy := e.Proxy(); proxy != nil {
+		proxy.SetDown(true)
+		time.Sleep(seconds(s.args[0]))
+		proxy.SetDown(false)
+		return
+	}
 	e.must(unix.Mount("tmpfs", e.Repository(), "tmpfs", unix.MS_RDONLY, ""))
 	time.Sleep(seconds(s.args[0]))
 	e.must(unix.Unmount(e.Repository(), unix.MNT_DETACH))

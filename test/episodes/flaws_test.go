@@ -12,8 +12,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/drill"
-	"roundtable/durable"
 	"roundtable/test/box"
+	"roundtable/test/setup"
 )
 
 // The kinds of change that pass the health check, and then crash the node after every start.
@@ -119,12 +119,12 @@ func (e *episode) editWithFlaw(s step, line string) {
 	together(e.nodes, func(h *host) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		e.must(durable.Write(h.iniFile(), []byte(h.baseINI+line)))
+		h.saveINI(line)
 	})
 	inFile := func(h *host) bool {
 		text, err := os.ReadFile(h.iniFile())
 		e.must(err)
-		return strings.Contains(string(text), line)
+		return strings.Contains(setup.Tidy(string(text)), line)
 	}
 	reports := func(a wire.Alert) bool {
 		return a.Code == wire.AlertConfigurationFailed && a.Subject != "overlay" ||
@@ -142,7 +142,7 @@ func (e *episode) editWithFlaw(s step, line string) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if inFile(h) {
-			e.must(durable.Write(h.iniFile(), []byte(h.baseINI+h.edit.Load().(string))))
+			h.saveINI(h.edit.Load().(string))
 		}
 	})
 }

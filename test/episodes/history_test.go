@@ -19,6 +19,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/test/box"
 )
 
 // historyHost is the member that keeps a history in a cluster with that trait.
@@ -135,7 +136,7 @@ func (r *blockRange) extend(num uint32) error {
 // readLog follows the index of a state history log. An index has the offset of each block's entry, and an entry has a
 // magic number of 8 bytes and then the block's id.
 func (h *history) readLog(name string) (has blockRange, err error) {
-	stem := filepath.Join(h.dataDir(), "state-history", name)
+	stem := box.DataPath(h.Member, "state-history/"+name)
 	index, err1 := os.ReadFile(stem + ".index")
 	log, err2 := os.ReadFile(stem + ".log") // second, so that it has all entries of that index
 	for err = errors.Join(err1, err2); err == nil && len(index) >= 8; index = index[8:] {
@@ -166,7 +167,7 @@ var historyAside = regexp.MustCompile(`/\.?aside/.*(_history|/trace_)[^/]*\.log$
 
 // findAside returns the files of the history that are set aside.
 func (h *history) findAside() (found []string) {
-	h.cluster.must(filepath.WalkDir(h.Home, func(path string, _ fs.DirEntry, _ error) error { // files come and go
+	h.cluster.must(filepath.WalkDir(h.Home+"/", func(path string, _ fs.DirEntry, _ error) error { // files come and go
 		if historyAside.MatchString(path) {
 			found = append(found, path)
 		}

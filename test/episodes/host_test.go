@@ -16,9 +16,11 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/durable"
 	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 const diskSize = 8 << 30
@@ -54,6 +56,12 @@ type host struct {
 func (h *host) dataDir() string { return filepath.Join(h.Home, "node", "data") }
 func (h *host) iniFile() string { return filepath.Join(h.Home, "template.ini") }
 func (h *host) logFile() string { return filepath.Join(h.Home, "manager.log") }
+
+// saveINI replaces the operator's edits of nodeos.ini.
+func (h *host) saveINI(edits string) {
+	text := setup.Template(h.iniFile(), h.baseINI+edits)
+	h.cluster.must(durable.Write(h.iniFile(), []byte(text)))
+}
 
 // mountDisks moves the home to its disk. The log and the ledger stay outside, so that a full disk hides no evidence.
 func (h *host) mountDisks() {

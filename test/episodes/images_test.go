@@ -123,7 +123,7 @@ func (c *cluster) separate(left, right []*host) (heal func()) {
 // restoreImage replaces all that is on the host's disks, and returns how far the host went back. The caller holds h.mu.
 func (h *host) restoreImage() time.Duration {
 	c, from := h.cluster, h.image.Swap(nil)
-	c.must(runTool("find", h.Home, "-mindepth", "1",
+	c.must(runTool("find", "-H", h.Home, "-mindepth", "1",
 		"!", "-path", h.dataDir(), "!", "-path", filepath.Dir(h.dataDir()), "-delete"))
 	c.must(runTool("cp", "-a", from.folder+"/.", h.Home))
 	c.must(os.RemoveAll(from.folder))

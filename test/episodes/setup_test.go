@@ -18,6 +18,7 @@ import (
 	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 var (
@@ -202,6 +203,6 @@ func (c *cluster) addJobs() {
 	if realNodeos != "" {
 		box.Must(c.T, c.DeployToken(c.T.Context(), contracts))
 	}
-	files.Write(c.T, filepath.Join(c.JobsDir(), "work.toml"), "every = \"20s\"\n[command]\nrun = [\"sleep\", \"2\"]\n")
-	files.Write(c.T, filepath.Join(c.JobsDir(), "pay.toml"), c.transferJob(fmt.Sprintf("every = %q", payEvery), "0.0001"))
+	setup.Save(c.T, filepath.Join(c.JobsDir(), "work.toml"), "every = \"20s\"\n[command]\nrun = [\"sleep\", \"2\"]\n")
+	setup.Save(c.T, filepath.Join(c.JobsDir(), "pay.toml"), c.transferJob(fmt.Sprintf("every = %q", payEvery), "0.0001"))
 }

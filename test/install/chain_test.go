@@ -166,6 +166,7 @@ func (n *network) runPlain(m *machine, genesis, ini string) {
 		m.put(n.program, "/usr/bin/roundtable")
 	} else {
 		m.run("useradd nodeos; chown -R nodeos: /etc/nodeos")
+		m.makeDisks("nodeos")
 		unit = "[Service]\nUser=nodeos\nStateDirectory=nodeos\n" + unit
 	}
 	m.write("/etc/systemd/system/nodeos.service", "644", unit)

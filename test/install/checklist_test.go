@@ -9,6 +9,7 @@ import (
 
 	"roundtable/test/binaries"
 	"roundtable/test/servers"
+	"roundtable/test/setup"
 )
 
 // A step is a command on a host, or an edit.
@@ -93,10 +94,11 @@ func (o *operator) configure() {
 
 	o.run(take("3.", 0))
 	o.run("cp backup.key safe.key")
-	o.run(take("3.", 1), s3Credentials)
+	o.run(take("3.", 1), o.credentials())
 	o.appendTo(config, take("3.", 2, "https://s3.example.com", o.s3, "eu-central-1", "us-east-1"))
 	o.run(take("3.", 3))
 
+	o.hosts[0].resave(config)
 	o.run(take("4.", 0), o.jobKey.Export())
 	o.awaitLack("m2", "notifications", "backup", "finalizer")
 	o.run(take("5.", 0))
@@ -110,6 +112,7 @@ func (o *operator) putToWork() {
 	o.run(take("6.", 0))
 
 	o.appendTo("claim.toml", take("7.", 0))
+	bp1.resave("claim.toml")
 	o.run(take("7.", 1))
 	bp1.until("the rewards are claimed", "roundtable job show claim --output json", `"outcome": "done"`)
 
@@ -163,7 +166,8 @@ func (s *site) produceOnM1() {
 
 // rotateSecret checks that the procedure brings a changed s3.env to every host.
 func (s *site) rotateSecret() {
-	s.hosts[0].write("s3.env", "600", "# rotated\n"+s3Credentials+"\n")
+	s.hosts[0].write("s3.env", "600", "# rotated\n"+s.credentials()+"\n")
+	s.hosts[0].resave("s3.env")
 	s.hosts[0].typeIn(read(s.t, "backups.md", "## Rotate the S3 secret").take("", 0))
 	s.everywhere("grep -q rotated /var/lib/roundtable/s3.env")
 }
@@ -177,7 +181,8 @@ func (s *site) replaceHost() *machine {
 
 	page := read(s.t, "troubleshooting.md", "## Replace a member")
 	invitation := bp1.typeIn(page.take("", 0, "m3", "m2"))
-	join := read(s.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp4")
+	join := read(s.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp4",
+		"snapshot.bin", setup.SnapshotName("snapshot.bin"))
 	s.register(s.keyIn(bp4.typeWithJoinString(join, invitation), "regfinkey"))
 	s.awaitLack("m2", "notifications", "backup", "jobs", "finalizer")
 

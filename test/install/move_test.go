@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"roundtable/test/setup"
 )
 
 // primaryRestart is the only step that may lose votes: nobody else has the primary's key, or may activate another.
@@ -26,7 +28,7 @@ func (s *site) moveIn() {
 	backup.expectNoTakeoverHint()
 
 	s.chain.step("add the new host")
-	s.register(s.keyIn(fresh.typeWithJoinString(guide.take("2.", 0), invitation), "regfinkey"))
+	s.register(s.keyIn(fresh.typeWithJoinString(guide.take("2.", 0, "snapshot.bin", setup.SnapshotName("snapshot.bin")), invitation), "regfinkey"))
 	invitation = backup.typeIn(guide.take("3.", 0))
 
 	primary.run("runuser -u nodeos -- taskset -cp 0 $(systemctl show -P MainPID nodeos)")
@@ -57,6 +59,7 @@ func (m *machine) expectNoTakeoverHint() {
 
 func (s *site) copyCAKey(to *machine) {
 	to.write("ca.key", "600", s.hosts[0].run("cat /var/lib/roundtable/tls/ca.key")+"\n")
+	to.resave("ca.key")
 	to.typeIn(read(s.t, "security.md", "## Change keys").take("CA", 0))
 }
 

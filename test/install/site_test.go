@@ -21,6 +21,7 @@ import (
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/servers"
+	"roundtable/test/setup"
 )
 
 const (
@@ -38,7 +39,7 @@ const (
 type site struct {
 	cluster
 	docker, deb, snapshot string
-	mount                 []string // docker's option for policyDir
+	mount                 []string // docker's options for policyDir and the proxy
 	switchKey, jobKey     *k1.PrivateKey
 	s3                    string // the server's URL
 	gateway               string
@@ -46,6 +47,9 @@ type site struct {
 	inbox                 *inbox
 	votes                 *votes
 	messagesSeen          int
+
+	proxy          *setup.Proxy // nil in the default setup
+	proxyVariables []string     // NAME=VALUE, for the services and the shells
 }
 
 // newSite returns a site that does not use Roundtable yet. nodeos is the stand-in's program.
@@ -59,6 +63,7 @@ func newSite(t *testing.T, r release, nodeos string) *site {
 	box.Must(t, os.Mkdir(filepath.Join(store.Dir, "my-bucket"), 0o700))
 	forward(t, s.gateway+":9000", strings.TrimPrefix(store.URL, "http://"))
 	s.s3, s.inbox = "http://"+s.gateway+":9000", newInbox(t, s.gateway)
+	s.putStoreBehindProxy(store.URL)
 
 	s.beginChain(nodeos)
 	primary := s.chain.old
@@ -84,12 +89,15 @@ func (s *site) beginChain(nodeos string) {
 	box.Must(s.t, os.WriteFile(policy+".lock", nil, 0o600))
 	must(s.t, "chmod", "-R", "a+rwX", dir)
 	s.mount = []string{"--volume", dir + ":" + policyDir}
+	for _, variable := range s.proxyVariables {
+		s.mount = append(s.mount, "--env", variable)
+	}
 	permissions := []simPermission{s.permission("1.", s.switchKey), s.permission("4.", s.jobKey)}
 	s.chain = beginWith(s.t, s.docker, "", "example", newKey(s.t), chainOptions{
 		system: oldestDebian, binary: nodeos, old: "bp3.example.org",
 		ini:      "sim-savanna = true\nsim-finalizers = " + policyFile + "\n",
 		peerINI:  "signature-provider = PUB_BLS_alpha=KEY:PVT_BLS_alpha\nproduction-pause-vote-timeout-ms = 0\n",
-		oldINI:   active.Provider() + "\nchain-state-db-size-mb = 256\nresource-monitor-not-shutdown-on-threshold-exceeded = true\n",
+		oldINI:   active.Provider() + "\nchain-state-db-size-mb = 256\nresource-monitor-not-shutdown-on-threshold-exceeded = true\n" + customFolders(),
 		accounts: []simAccount{{"mybp", permissions}, {"alpha", permissions}},
 		docker:   s.mount,
 		// One vote is enough, so a primary that started in its own window would finalize a chain of its own.
@@ -123,7 +131,12 @@ func (s *site) newHost(name string) *machine {
 	s.chain.install(m)
 	s.prepare(m)
 	m.bring(s.chain.key, s.snapshot)
-	m.enter("cat >> nodeos.ini", s.chain.ini+m.identity())
+	m.enter("cat >> nodeos.ini", s.chain.ini+m.identity()+customFolders())
+	m.moveHome()
+	m.resave("nodeos.ini", "producer.key")
+	if name := setup.SnapshotName("snapshot.bin"); name != "snapshot.bin" {
+		m.run("mv snapshot.bin " + name)
+	}
 	return m
 }
 
@@ -131,6 +144,7 @@ func (s *site) newHost(name string) *machine {
 func (s *site) prepare(m *machine) {
 	m.write("/etc/systemd/system/roundtable.service.d/chain.conf", "644", "[Service]\nReadWritePaths=-"+policyDir+"\n")
 	m.put(s.deb, "/root/")
+	s.useProxy(m)
 }
 
 // keyIn returns the finalizer key of a cleos command on a screen. The command must be on one line, to be pasted.

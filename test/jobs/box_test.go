@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // patience limits every wait for a job. Stalls of the machine do not count.
@@ -35,7 +36,7 @@ func (c cluster) in(t *testing.T) cluster { return cluster{c.ForSubtest(t)} }
 func (c cluster) put(name, text string) string {
 	c.T.Helper()
 	draft, file := filepath.Join(c.Dir, "draft"), filepath.Join(c.JobsDir(), name)
-	files.Write(c.T, draft, text)
+	files.Write(c.T, draft, setup.AsSaved(file, text))
 	box.Must(c.T, os.Rename(draft, file))
 	return file
 }

@@ -39,7 +39,7 @@ func TestAnInterruptedStartIsRepaired(t *testing.T) {
 			for _, at := range moments(start.deleted) {
 				b.Stop(m)
 				for _, folder := range start.deleted {
-					box.Must(t, os.RemoveAll(filepath.Join(dataOf(m), folder)))
+					box.Must(t, os.RemoveAll(box.DataPath(m, folder)))
 				}
 				box.Must(t, b.StartMember(m))
 				b.killNodeAt(m, at)
@@ -50,7 +50,7 @@ func TestAnInterruptedStartIsRepaired(t *testing.T) {
 			}
 			if len(start.deleted) > 0 { // a kill rarely hits this moment
 				b.Stop(m)
-				state := filepath.Join(dataOf(m), "state")
+				state := box.DataPath(m, "state")
 				memory := filepath.Join(state, "shared_memory.bin")
 				box.Must(t, errors.Join(os.RemoveAll(state), os.Mkdir(state, 0o700), os.WriteFile(memory, nil, 0o600),
 					os.Truncate(memory, 1<<30), b.StartMember(m)))
@@ -81,7 +81,7 @@ func moments(deleted []string) []startMoment {
 // killNodeAt polls without a pause, since the moment is short.
 func (b *sandbox) killNodeAt(m *drill.Member, at startMoment) {
 	b.T.Helper()
-	file := filepath.Join(dataOf(m), at.file)
+	file := box.DataPath(m, at.file)
 	var process *os.Process
 	for deadline := time.Now().Add(endTime); time.Now().Before(deadline); {
 		if process == nil {

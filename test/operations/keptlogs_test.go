@@ -42,7 +42,7 @@ func (b *sandbox) awaitWholeLogs(keeper *drill.Member) {
 	head := b.Head()
 	b.Eventually(endTime, "the logs are whole", func(context.Context) error {
 		for _, m := range b.Members {
-			if c, err := node.DefaultLayout(dataOf(m)).Holds(); err != nil || c.First != 1 || c.Last < head {
+			if c, err := node.LayoutOf(filepath.Join(m.Home, "node", "config"), dataOf(m), nil).Holds(); err != nil || c.First != 1 || c.Last < head {
 				return fmt.Errorf("%s: got the blocks %d to %d, want 1 to %d", m.ID, c.First, c.Last, head)
 			}
 		}
@@ -93,7 +93,7 @@ func TestAPowerLossKeepsTheLogs(t *testing.T) {
 	for name, zeros := range map[string]int{
 		"blocks/blocks.log": 900, "blocks/blocks.index": 32, "state-history/trace_history.index": 8,
 	} {
-		path := filepath.Join(dataOf(keeper), name)
+		path := box.DataPath(keeper, name)
 		content := []byte(files.Read(t, path))
 		clear(content[len(content)-zeros:])
 		files.Write(t, path, content)

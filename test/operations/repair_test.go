@@ -117,7 +117,7 @@ func TestOneFinalizerKeyOnTwoNodes(t *testing.T) {
 	b.Eventually(time.Minute, "all nodes run", b.allUp)
 	var with []string
 	for _, m := range b.Members {
-		_ = filepath.WalkDir(m.Home, func(path string, _ os.DirEntry, err error) error {
+		_ = filepath.WalkDir(m.Home+"/", func(path string, _ os.DirEntry, err error) error {
 			if err == nil && filepath.Base(path) == "config.was" {
 				if text, err := os.ReadFile(path); err == nil && strings.Contains(string(text), "PUB_BLS_aaaa") {
 					with = append(with, m.ID)

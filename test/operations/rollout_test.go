@@ -14,6 +14,7 @@ import (
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // rolloutTime is the limit for a rollout to three members, including the time until the change is noticed.
@@ -94,7 +95,7 @@ func (b *sandbox) allOf(o wire.Operation, before baseline, line string) {
 // rename replaces a file like an editor: by renaming another one.
 func rename(t *testing.T, file, text string) {
 	t.Helper()
-	files.Write(t, file+".swp", text)
+	files.Write(t, file+".swp", setup.Template(file, text))
 	box.Must(t, os.Rename(file+".swp", file))
 }
 
@@ -189,7 +190,7 @@ func TestMountedConfig(t *testing.T) {
 		t.Helper()
 		dir := filepath.Join(folder(m), version)
 		box.Must(t, os.MkdirAll(dir, 0o700))
-		files.Write(t, filepath.Join(dir, "config.ini"), text)
+		files.Write(t, filepath.Join(dir, "config.ini"), setup.Template(filepath.Join(folder(m), "config.ini"), text))
 		box.Must(t, os.Symlink(version, filepath.Join(folder(m), "..data_tmp")))
 		box.Must(t, os.Rename(filepath.Join(folder(m), "..data_tmp"), filepath.Join(folder(m), "..data")))
 	}

@@ -19,7 +19,7 @@ func TestUpgradeToAnotherStateFormat(t *testing.T) {
 	b.up()
 	b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag}), 3*time.Minute)
 	for _, m := range b.Members {
-		kept, err := filepath.Glob(filepath.Join(m.Home, "node/data/snapshots/local/before-upgrade/*/snapshot-*.bin"))
+		kept, err := filepath.Glob(box.DataPath(m, "snapshots/local/before-upgrade/*/snapshot-*.bin"))
 		if runs := b.tags()[m.ID]; err != nil || len(kept) != 1 || runs != tag {
 			t.Errorf("%s runs %s and keeps %q: %v", m.ID, runs, kept, err)
 		}

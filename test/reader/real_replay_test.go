@@ -41,7 +41,7 @@ func (c *realChain) checkOtherNodes(r *rig, last uint32, snapshots ...node.Snaps
 	check("a node that syncs", "", 2,
 		"--genesis-json", filepath.Join(c.Dir, "genesis.json"), "--p2p-peer-address", producer.P2P())
 	box.Must(c.T, c.Close(c.T.Context()))
-	blocks := filepath.Join(r.reader.Home, "node", "data", "blocks")
+	blocks := box.DataPath(r.reader, "blocks")
 	check("a replay", blocks, 2, "--replay-blockchain")
 	for _, s := range snapshots {
 		check(fmt.Sprintf("a replay from a snapshot of block %d", s.HeadNum), blocks, s.HeadNum+1, "--snapshot", s.Path)

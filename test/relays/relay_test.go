@@ -16,6 +16,7 @@ import (
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	hosts "roundtable/test/setup"
 )
 
 const patience = 3 * time.Minute
@@ -71,8 +72,10 @@ type relay struct {
 }
 
 func newRelay(b *box.Box, id string) *relay {
+	home := files.Mkdir(b.T, b.Dir, "relays", id)
+	hosts.LinkHome(b.T, home)
 	return &relay{
-		t: b.T, id: id, home: files.Mkdir(b.T, b.Dir, "relays", id),
+		t: b.T, id: id, home: home,
 		p2p: box.FreeAddress(b.T), public: box.FreeAddress(b.T), http: box.FreeAddress(b.T),
 		program: filepath.Join(built, "roundtable"),
 	}
@@ -93,6 +96,7 @@ func (r *relay) create(b *box.Box, other *relay, sections string, flags ...strin
 		`\z`: fmt.Sprintf("[backup.repositories.relays]\nurl = \"file://%s\"\n%s",
 			files.Mkdir(r.t, b.Dir, "relays", "backups"), sections),
 	})
+	hosts.Apply(r.t, r.home)
 }
 
 func (r *relay) init(flags ...string) {
