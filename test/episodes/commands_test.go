@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/durable"
 	"roundtable/node/k1"
+	"roundtable/test/setup"
 )
 
 // mistake is a line that nodeos refuses.
@@ -140,13 +142,13 @@ func (e *episode) edit(s step) {
 func (e *episode) toggleKey(step) {
 	text, err := os.ReadFile(e.KeyFile())
 	e.must(err)
-	keys, second, _ := strings.Cut(string(text), "\n")
+	keys, second, _ := strings.Cut(setup.Tidy(string(text)), "\n")
 	if second == "" {
 		key, err := k1.Generate(rand.Reader)
 		e.must(err)
 		keys += "\n" + key.Export()
 	}
-	e.must(durable.Write(e.KeyFile(), []byte(keys+"\n")))
+	e.must(durable.Write(e.KeyFile(), []byte(setup.AsSaved(e.KeyFile(), keys+"\n"))))
 }
 
 func (e *episode) upgrade(s step) {

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"hash/fnv"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,8 +33,8 @@ func Tidy(text string) string {
 	return text
 }
 
-// AsSaved returns a text as the setup's user saves it at path. The file's name and its folder's name select at least
-// one habit, so the members' copies of a file differ, and a run repeats. Scripts and empty files stay as they are.
+// AsSaved returns a text as the setup's user saves it at path. The file's name and its host select the habits, so
+// the members' copies of a file differ, and a run repeats. Scripts and empty files stay as they are.
 func AsSaved(path, text string) string {
 	if !IsCustom() || text == "" || strings.HasPrefix(text, "#!") {
 		return text
@@ -43,11 +42,16 @@ func AsSaved(path, text string) string {
 	return withHabits(habitsOf(path), text)
 }
 
+// hostNumber matches the folder of a member or a machine, such as m2 or bp2.example.org.
+var hostNumber = regexp.MustCompile(`\b(?:m|r|w|bp)(\d)\b`)
+
 func habitsOf(path string) uint32 {
-	folder := filepath.Base(filepath.Dir(path))
-	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(folder + "/" + filepath.Base(path))) // it never fails
-	return 1 + hash.Sum32()%allHabits
+	editors := []uint32{withByteOrderMark | withCRLF, withTrailingSpaces | withoutFinalNewline, allHabits}
+	turn := len(filepath.Base(path))
+	if host := hostNumber.FindStringSubmatch(path); host != nil {
+		turn += int(host[1][0])
+	}
+	return editors[turn%len(editors)]
 }
 
 func withHabits(habits uint32, text string) string {
