@@ -302,6 +302,9 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
 	b.step("nodeos made it")
+	if path := filepath.Join(layout.Snapshots, filepath.Base(s.Path)); nodedata.Exists(path) {
+		s.Path = path // nodeos' own spelling may contain ".."
+	}
 	if !slices.Contains(existing, s.Path) && !isScheduled(scheduled, s) {
 		j.File = s.Path
 	}

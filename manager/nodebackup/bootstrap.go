@@ -241,6 +241,7 @@ func (s *starter) tryBootstrap(ctx context.Context) error {
 	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
 		return err
 	}
+	_, _ = s.nextProgram(ctx) // completes the node's first configuration, and so its folders; its start reports an error
 	// Commit or roll back a pending bootstrap whose source is no longer configured.
 	if swap, ok := s.data.Unsettled(); ok && swap.Operation == 0 && swap.Backup != sourceLabel(s.cfg().Bootstrap) {
 		finish := s.data.PutBack
@@ -277,7 +278,7 @@ func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {
 		case !better && err != nil:
 			return err
 		case !better:
-			return s.install(plan.Source, data)
+			return s.install(ctx, plan.Source, data)
 		case err != nil:
 			s.log.Warn("cannot fetch the source in [bootstrap] again: using a local chain snapshot", logkey.Err, err)
 		}

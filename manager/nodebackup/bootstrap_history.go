@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -35,7 +36,13 @@ func (s *starter) checkBootstrapBackup(id string) error {
 // install puts fetched data in place. If the node keeps history or has lost its state, a compatible snapshot replaces
 // only the state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong
 // fork.
-func (s *starter) install(source startplan.Source, data initialData) error {
+func (s *starter) install(ctx context.Context, source startplan.Source, data initialData) error {
+	// Unlike a snapshot or a genesis, blocks and a state cannot follow a later change of the node's folders.
+	if data.snapshot == "" && data.genesis == "" {
+		if _, err := s.nextProgram(ctx); err != nil {
+			return fmt.Errorf("the node's folders are not known yet: %w", err)
+		}
+	}
 	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	compatible := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -82,15 +81,12 @@ func describeSnapshot(path string) node.SnapshotFile {
 	if f.Num, f.ID = snapshotfile.Block(path); f.Num != 0 {
 		return f
 	}
-	if m := snapshotName.FindStringSubmatch(filepath.Base(path)); m != nil {
-		num, _ := strconv.ParseUint(m[1][:8], 16, 32) // the pattern guarantees valid hex
-		f.Num, f.ID = uint32(num), m[1]
+	if id := nodedata.SnapshotID(path); id != "" {
+		num, _ := strconv.ParseUint(id[:8], 16, 32) // an id is valid hex
+		f.Num, f.ID = uint32(num), id
 	}
 	return f
 }
-
-// snapshotName matches the name that nodeos gives a chain snapshot, with the id of its block.
-var snapshotName = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
 // givenSnapshots lists the files in a folder that may be operator-supplied chain snapshots, whatever their names.
 func givenSnapshots(dir string) (paths []string) {

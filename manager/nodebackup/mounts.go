@@ -30,8 +30,7 @@ func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
 
 // chainFolders returns the folders that must be present for the node to start safely.
 func (s *starter) chainFolders() []string {
-	c := s.cfg().Node
-	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // nodeos does not start with an unreadable config.ini
+	dirs := s.paths.Dirs()
 	return slices.DeleteFunc(append(dirs.Monitored(), dirs.RetainedBlocks), func(dir string) bool {
 		return dir == dirs.Data || dir == dirs.Snapshots
 	})
@@ -42,8 +41,7 @@ func (s *starter) chainFolders() []string {
 func (s *starter) missingMountReason() string {
 	var record mountRecord
 	if readJSON(s.mountsPath(), &record) != nil {
-		c := s.cfg().Node
-		if dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args); hasFiles(dirs.Blocks) && hasFiles(dirs.State) {
+		if dirs := s.paths.Dirs(); hasFiles(dirs.Blocks) && hasFiles(dirs.State) {
 			return ""
 		}
 		return "its blocks or its state are missing, and the record of their file systems cannot be read; " +
@@ -74,8 +72,9 @@ func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 	return found && now != was.Mount && nodedirs.Within(was.Mount, now) && !hasFiles(was.Real)
 }
 
+// hasFiles reports whether there is a file below a folder, which may be a link. A missing folder has none.
 func hasFiles(dir string) (found bool) {
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing folder has no files
+	_ = filepath.WalkDir(dir+"/", func(_ string, entry fs.DirEntry, err error) error {
 		if found = err == nil && !entry.IsDir(); found {
 			return fs.SkipAll
 		}

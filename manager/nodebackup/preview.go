@@ -40,7 +40,9 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	for _, option := range oneOffArgs {
 		o.OneOffs = append(o.OneOffs, option.name)
 	}
-	mounts := starter{cfg: func() *config.Config { return c }, paths: pathsOf(c)}
+	paths := pathsOf(c)
+	paths.Setup = func() node.Setup { return s }
+	mounts := starter{cfg: paths.Config, paths: paths}
 	if problem, advice, missing := strings.Cut(mounts.missingMountReason(), "; "); missing {
 		return o, hint.New(problem, advice)
 	}
@@ -49,8 +51,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
-	v, _ := newSurvey(pathsOf(c), time.Now()) // uses the last start's folders, replaced below by those of s
-	v.logs.blocks, v.logs.layout, v.oneOffArgs = data, s.Layout(), oneOffArgs
+	v, _ := newSurvey(paths, time.Now()) // the data was just read
+	v.oneOffArgs = oneOffArgs
 	if _, err := readBootstrapRecord(v.paths.Journal(bootstrapRecordFile)); err != nil &&
 		(sourceLabel(b) != "" || data.Empty()) {
 		return o, err

@@ -171,7 +171,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 // deleted to make room. The state may be deleted if it is dirty, or if it could be rebuilt after a failed restore.
 func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
-	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
+	if snapshot == "" && !b.paths.SplitsBlockLog() && nodedata.Exists(filepath.Join(staging, "retained")) {
 		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
 			"set blocks-retained-dir, as on the member that made the backup")
 	}

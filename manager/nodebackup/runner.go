@@ -85,7 +85,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	alarm := func(name string, cause fsm.Cause, text string) {
 		raise(fsm.RaiseAlarm{Name: name, Subject: u.Config().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 	}
-	paths := nodedata.Paths{Config: u.Config}
+	paths := nodedata.Paths{Config: u.Config, Setup: nextSetupOf(u)}
 	data, err := nodedata.Open(nodedata.Options{
 		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step,
 	})

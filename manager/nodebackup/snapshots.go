@@ -277,10 +277,11 @@ func isScheduled(list []node.SnapshotRequest, s node.Snapshot) bool {
 	return slices.ContainsFunc(list, func(r node.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
 }
 
-// keepSnapshot adds a chain snapshot of the running node's chain to the local snapshots folder.
+// keepSnapshot adds a chain snapshot of the running node's chain to the local snapshots folder. It skips a file that is
+// not named after its block: the link would share its content, which its owner may overwrite with a later snapshot.
 func keepSnapshot(ctx context.Context, client *node.Client, data *nodedata.Mover, path string) error {
-	if !strings.HasPrefix(filepath.Base(path), "snapshot-") {
-		return nil // its block is unknown
+	if nodedata.SnapshotID(path) == "" {
+		return nil
 	}
 	info, err := client.Info(ctx)
 	if err != nil {

@@ -5,12 +5,15 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"roundtable/config"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
+	"roundtable/test/files"
 	"roundtable/test/noderig"
 	"roundtable/test/poll"
 )
@@ -92,5 +95,29 @@ func TestLocalSnapshots(t *testing.T) {
 	full.Store(true)
 	if err := r.runner.backups.makeSnapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "not enough disk space") || len(r.runner.paths.LocalSnapshots()) != 1 {
 		t.Errorf("%v, %d are left", err, len(r.runner.paths.LocalSnapshots()))
+	}
+}
+
+func TestAProvidersSnapshotLeavesNoLinkBehind(t *testing.T) {
+	t.Parallel()
+	first := producing(t)
+	first.head(3)
+	made := first.snapshotElsewhere()
+	first.End()
+	r := first.beside(t)
+	file := r.File("snapshot-2026-01-04-12-eos-v8-0412345678.bin", files.Read(t, made))
+	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: file}
+	r.begins()
+	r.settled()
+	local := r.runner.paths.LocalFolder()
+	if got := filesIn(local); slices.Contains(got, filepath.Join(local, filepath.Base(file))) {
+		t.Errorf("got the local snapshots %q, want no link to the provider's file", got)
+	}
+
+	linked := files.Write(t, filepath.Join(local, filepath.Base(file)), "as an earlier release left it")
+	r.Produce()
+	r.makeLocalSnapshot()
+	if files.Exists(t, linked) || !files.Exists(t, file) {
+		t.Errorf("got the local snapshots %q, want the link removed, and the operator's file kept", filesIn(local))
 	}
 }

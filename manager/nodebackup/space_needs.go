@@ -64,21 +64,26 @@ func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 
 // checkPlacement checks the free space for the parts of a fetched backup that must be copied to other disks.
 func (d diskSpace) checkPlacement(staging string) error {
-	copied := func(name, to string) int64 {
+	copied := func(bytes int64, to string) int64 {
 		if node.SameDisk(staging, fsutil.NearestExisting(to)) {
 			return 0
 		}
-		return nodedata.SizeOf(filepath.Join(staging, name))
+		return bytes
+	}
+	size := func(name string) int64 { return nodedata.SizeOf(filepath.Join(staging, name)) }
+	var strides int64
+	for _, path := range d.paths.StagedStrides(staging) {
+		strides += nodedata.SizeOf(path)
 	}
 	l := d.paths.Layout()
 	var logs []need
-	if bytes := copied("blocks", l.Blocks); bytes > 0 {
+	if bytes := copied(size("blocks")+size("retained")-strides, l.Blocks); bytes > 0 {
 		logs = append(logs, need{"the block log", l.Blocks, bytes})
 	}
-	if bytes := copied("retained", l.Retained); bytes > 0 {
+	if bytes := copied(strides, l.Retained); bytes > 0 {
 		logs = append(logs, need{"the older blocks", l.Retained, bytes})
 	}
-	return d.checkNewState(d.state(), copied("state", l.State), logs)
+	return d.checkNewState(d.state(), copied(size("state"), l.State), logs)
 }
 
 // checkSecondState returns an error if the state built from a snapshot of this size would not fit beside the current

@@ -8,7 +8,6 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/textlimit"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -101,10 +100,7 @@ func (d diskSpace) stateFile() string {
 
 // setting returns the node's value for a nodeos option, or "".
 func (d diskSpace) setting(key string) string {
-	c := d.paths.Config().Node
-	text, _ := textlimit.ReadFile(filepath.Join(c.ConfigDir, "config.ini")) // missing before the first start
-	file, _ := nodeargs.ParseINI(string(text))
-	value, _ := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(c.Args)), key)
+	value, _ := nodeargs.Lookup(d.paths.Settings(), key)
 	return value
 }
 

@@ -1,6 +1,7 @@
 package nodedata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,9 +147,9 @@ func (m *Mover) asideName(suffix string) string {
 
 // asideFolders returns all folders that may hold set-aside data.
 func (m *Mover) asideFolders() []string {
-	l, all := m.paths.Layout(), []string{m.paths.Data(AsideFolder)}
+	d, all := m.paths.Dirs(), []string{m.paths.Data(AsideFolder)}
 	for _, dir := range []string{
-		l.State, l.Blocks, l.Retained, m.paths.history(),
+		d.State, d.Blocks, d.RetainedBlocks, d.StateHistory, cmp.Or(d.RetainedHistory, d.StateHistory), d.Traces,
 		m.paths.Data("state"), m.paths.Data("blocks"), m.paths.Data("state-history"), m.paths.LocalFolder(),
 	} {
 		if dir = filepath.Join(nodedirs.Resolve(dir), innerAsideFolder); !slices.Contains(all, dir) {

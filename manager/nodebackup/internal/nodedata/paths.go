@@ -17,7 +17,11 @@ import (
 const JournalFolder = "backup"
 
 // Paths locates a member's files according to its current configuration. It changes nothing.
-type Paths struct{ Config func() *config.Config }
+type Paths struct {
+	Config func() *config.Config
+	// Setup returns what the node gets at its next start. If it is nil, the config.ini of the last start is used.
+	Setup func() node.Setup
+}
 
 // Journal returns a path in JournalFolder.
 func (p Paths) Journal(elements ...string) string {
@@ -33,17 +37,20 @@ func (p Paths) Data(elements ...string) string {
 // rebuilding the state until the node has made its own snapshot.
 func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
 
-// Layout returns where the node's files are, as configured at its last start.
+// Settings returns the node's settings in effect, from its config.ini and its arguments. Their values may be secret.
+func (p Paths) Settings() []nodeargs.Setting { return p.historySettings().Settings }
+
+// Dirs returns all of the node's folders, even before its first start.
+func (p Paths) Dirs() nodedirs.Dirs { return p.historySettings().Dirs }
+
+// Layout returns where the node's blocks, state and snapshots are, even before its first start.
 func (p Paths) Layout() node.Layout {
-	c := p.Config().Node
-	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
+	return node.Setup{DataDir: p.Data(), Config: p.Settings()}.Layout()
 }
 
-// history returns the state history folder.
-func (p Paths) history() string {
-	c := p.Config().Node
-	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // errors are ignored, as in Layout
-	return dirs.StateHistory
+// SplitsBlockLog reports whether the node reads strides (segments) of its block log.
+func (p Paths) SplitsBlockLog() bool {
+	return slices.ContainsFunc(p.Dirs().Folders(), func(f nodedirs.Folder) bool { return f.Option == "blocks-retained-dir" })
 }
 
 // History returns the history (state history, traces or a relay's full block log) that the node keeps.
@@ -60,8 +67,15 @@ func (p Paths) WritesHistory(allBlocks bool) bool {
 
 func (p Paths) historySettings() nodehistory.Node {
 	c := p.Config()
-	template, _ := c.Template()
-	n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
+	var n nodehistory.Node
+	if p.Setup == nil {
+		template, _ := c.Template()
+		n = nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
+	} else {
+		setup := p.Setup()
+		n = nodehistory.Of(c.Node.ConfigDir, c.Node.DataDir, setup.Settings())
+		n.Unsure = len(setup.Config) == 0 // its template may be invalid, or still to come
+	}
 	n.Relay = c.Cluster.NoProducer && !c.Manager.Reader
 	return n
 }

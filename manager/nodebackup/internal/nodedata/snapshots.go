@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -19,9 +21,46 @@ import (
 // snapshot while the list is unknown. Call it before Run.
 func (m *Mover) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { m.readerNeeds = blocks }
 
+// nodeosName matches the name that nodeos gives a chain snapshot.
+var nodeosName = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
+
+// SnapshotID returns the block id in a chain snapshot's name, or "" if nodeos would not name a file that way.
+func SnapshotID(path string) string {
+	match := nodeosName.FindStringSubmatch(filepath.Base(path))
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
+
 // surplusSnapshots returns the local chain snapshots that may be deleted. keep is how many of the newest to retain.
 func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
 	list := m.paths.LocalSnapshots()
+	if len(list) == 0 {
+		return nil
+	}
+	return append(m.unneededSnapshots(list, keep), m.unlistedSnapshots()...)
+}
+
+// unlistedSnapshots returns the links to providers' files that earlier releases left among the local chain snapshots.
+func (m *Mover) unlistedSnapshots() (unlisted []node.SnapshotFile) {
+	dir := m.paths.LocalFolder()
+	configured := nodedirs.Resolve(m.paths.Config().Bootstrap.Snapshot)
+	entries, _ := os.ReadDir(dir) // on error, the files are kept
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if !isSnapshotName(e.Name()) || SnapshotID(path) != "" || nodedirs.Resolve(path) == configured {
+			continue
+		}
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
+			unlisted = append(unlisted, node.SnapshotFile{Path: path, Size: info.Size()})
+		}
+	}
+	return unlisted
+}
+
+// unneededSnapshots returns those in list, which is sorted newest first, that neither keep nor a reader retains.
+func (m *Mover) unneededSnapshots(list []node.SnapshotFile, keep int) []node.SnapshotFile {
 	old := slices.Clone(list[min(len(list), max(keep, 1)):])
 	if m.readerNeeds == nil {
 		return old

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 )
 
@@ -29,35 +31,84 @@ import (
 // innerAsideFolder is the subfolder for previous data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
 
-// recordFixedFolders records which of a swap's folders cannot be renamed, and which paths must never move.
-func (m *Mover) recordFixedFolders(s *Swap) {
+// foldersByName returns the node's folders by their names in a swap. It omits a folder of strides that is not separate.
+func (p Paths) foldersByName() map[string]string {
+	d := p.Dirs()
+	folders := map[string]string{
+		"blocks": d.Blocks, "state": d.State, "state-history": d.StateHistory, tracesFolder: d.Traces,
+	}
+	if !fsutil.SamePath(d.RetainedBlocks, d.Blocks) {
+		folders[retainedFolder] = d.RetainedBlocks
+	}
+	if d.RetainedHistory != "" && !nodedirs.Within(nodedirs.Resolve(d.RetainedHistory), nodedirs.Resolve(d.StateHistory)) {
+		folders[retainedHistoryFolder] = d.RetainedHistory
+	}
+	return folders
+}
+
+// sparedPaths returns the paths that a swap must not move along with a folder that contains them.
+func (m *Mover) sparedPaths(s *Swap) (spared []string) {
 	l := m.paths.Layout()
-	s.Shared = l.State != m.paths.Data("state")
-	for _, path := range []string{
+	paths := []string{
 		l.Finalizers, l.Snapshots, l.Blocks, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
 		m.paths.Data(AsideFolder), m.paths.Data(StagingFolder), m.paths.Data(ImageFolder),
 		m.paths.Data(node.LockName),
-	} {
-		if path != "" {
-			s.Spared = append(s.Spared, nodedirs.Resolve(path))
+	}
+	folders := m.paths.foldersByName()
+	for _, name := range append([]string{"state-history"}, optionalFolders...) {
+		if folders[name] != m.paths.Data(name) { // it may be inside another of the node's folders
+			paths = append(paths, folders[name])
 		}
 	}
-	names := s.names()
-	if len(s.Only) == 0 && l.Retained != l.Blocks {
-		s.markFixed(retainedFolder, nodedirs.Resolve(l.Retained))
-		s.Spared = append(s.Spared, s.Fixed[retainedFolder]) // it may be inside the blocks folder
+	for _, path := range paths {
+		if path != "" {
+			spared = append(spared, nodedirs.Resolve(path))
+		}
 	}
-	for _, name := range names {
-		dir := map[string]string{"blocks": l.Blocks, "state": l.State, "state-history": m.paths.history()}[name]
-		if name == "state-history" && !Exists(dir) {
+	return spared
+}
+
+// recordFixedFolders records which of a swap's folders cannot be renamed, and which paths must never move.
+func (m *Mover) recordFixedFolders(s *Swap) {
+	folders := m.paths.foldersByName()
+	s.Shared = folders["state"] != m.paths.Data("state")
+	s.Spared = m.sparedPaths(s)
+	for _, name := range s.names() {
+		dir := folders[name]
+		if name == "state-history" && !m.mayGetHistory(s, dir) {
 			continue
 		}
+		resolved := nodedirs.Resolve(dir)
 		all, _ := contentsOf(dir) // the move will report any error
-		own, _ := s.contents(name, nodedirs.Resolve(dir))
-		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
-			s.markFixed(name, nodedirs.Resolve(dir))
+		own, _ := s.contents(name, resolved)
+		// A spared folder may be created later, even by the swap itself.
+		enclosesSpared := slices.ContainsFunc(s.Spared, func(spared string) bool { return within(spared, resolved) })
+		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) || enclosesSpared {
+			s.markFixed(name, resolved)
 		}
 	}
+	if len(s.Only) > 0 {
+		return
+	}
+	if dir := folders[retainedFolder]; dir != "" {
+		s.markFixed(retainedFolder, nodedirs.Resolve(dir))
+	}
+	if dir := folders[retainedHistoryFolder]; dir != "" && m.mayGetHistory(s, dir) {
+		s.markFixed(retainedHistoryFolder, nodedirs.Resolve(dir))
+	}
+	if s.isStaged(tracesFolder) {
+		s.markFixed(tracesFolder, nodedirs.Resolve(folders[tracesFolder]))
+	}
+}
+
+// mayGetHistory reports whether a folder for state history exists, or would be filled by the swap or by the node.
+func (m *Mover) mayGetHistory(s *Swap, dir string) bool {
+	return Exists(dir) || s.isStaged("state-history") || nodeargs.HasPlugin(m.paths.Settings(), "state_history_plugin")
+}
+
+// isStaged reports whether the swap's new data has the named folder.
+func (s *Swap) isStaged(name string) bool {
+	return s.hasStagedData() && Exists(filepath.Join(s.Staging, name))
 }
 
 // hasStagedData reports whether the new folders come from Staging. Otherwise nodeos creates them from a chain snapshot,

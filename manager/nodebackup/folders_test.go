@@ -1,0 +1,123 @@
+package nodebackup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
+	"roundtable/test/files"
+)
+
+func TestANewMemberIsFilledIntoTheFoldersOfItsTemplate(t *testing.T) {
+	t.Parallel()
+	const split = "blocks-log-stride = 3\n"
+	first := newBackupRig(t)
+	first.Template(split)
+	first.Up()
+	first.Produce()
+	first.head(8)
+	made := first.backUp(task(1, fsm.KindBackup, fsm.CopiesData, dataID))
+	first.End()
+	for name, template := range map[string]string{
+		"folders elsewhere":            fmt.Sprintf("blocks-dir = %s/blocks\nstate-dir = ../state\n", t.TempDir()),
+		"strides inside blocks":        "blocks-retained-dir = retained\n",
+		"strides beside a blocks disk": fmt.Sprintf("blocks-dir = %s/blocks\nblocks-retained-dir = ../old\n", t.TempDir()),
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := first.beside(t)
+			r.Template(split + template)
+			r.Cfg.Node.Args, _ = splitOneOffs(r.Cfg.Node.Args)
+			r.Cfg.Bootstrap = config.Bootstrap{Backup: dataID}
+			if err := r.OpenHome(); err != nil {
+				t.Fatal(err)
+			}
+			r.updater.cluster.Store(fsm.New())
+			r.RunNode()
+			r.Until("a start or a refusal", func() bool {
+				st := r.Supervisor.Status()
+				return st.State == node.StateRunning || heldForData(st) || len(r.Alarms()) > 0
+			})
+			if st := r.Supervisor.Status(); st.State != node.StateRunning {
+				t.Fatalf("got a node that is %s and the alarms %q, want a running one", st.State, r.Alarms())
+			}
+			c, err := r.Supervisor.Layout().Holds()
+			if head := r.head(0).HeadNum; err != nil || head < made.Head || c.First != 1 {
+				t.Errorf("got head %d and a log from block %d (%v), want %d and 1", head, c.First, err, made.Head)
+			}
+		})
+	}
+}
+
+func TestNewDataGoesWhereTheNodeLooksForIt(t *testing.T) {
+	t.Parallel()
+	const (
+		stride        = "blocks-1-3.log"
+		historyStride = "trace_history-1-3.log"
+		trace         = "trace_0000000000-0000010000.log"
+	)
+	for name, c := range map[string]struct{ args, staged, want string }{
+		"strides to a retained folder": {"--blocks-retained-dir old", "blocks/" + stride, "blocks/old/" + stride},
+		"strides from one":             {"--blocks-log-stride 3", "retained/" + stride, "blocks/" + stride},
+		"strides in an archive's":      {"--blocks-retained-dir old", "blocks/old/" + stride, "blocks/old/" + stride},
+		"archived strides":             {"--blocks-retained-dir old", "blocks/archive/" + stride, "blocks/archive/" + stride},
+		"history to a new folder": {
+			"--state-history-dir ship", "state-history/trace_history.log", "ship/trace_history.log",
+		},
+		"history inside the blocks": {
+			"--state-history-dir blocks/ship", "state-history/trace_history.log", "blocks/ship/trace_history.log",
+		},
+		"strides of the history": {
+			"--state-history-retained-dir ../old", "state-history/retained/" + historyStride, "old/" + historyStride,
+		},
+		"traces":                  {"", "traces/" + trace, "traces/" + trace},
+		"traces to another place": {"--trace-dir api", "traces/" + trace, "api/" + trace},
+	} {
+		for _, previous := range []string{"", "old"} {
+			t.Run(name+" "+previous, func(t *testing.T) {
+				d := newDataFolder(t, strings.Fields(c.args)...)
+				if previous != "" {
+					d.put(c.want, previous)
+				}
+				d.put("restore/x/blocks/blocks.log", "log")
+				d.put("restore/x/"+c.staged, "new")
+				content := func() string {
+					text, err := os.ReadFile(d.paths.Data(c.want))
+					if !errors.Is(err, os.ErrNotExist) {
+						d.must(err)
+					}
+					return string(text)
+				}
+				d.must(d.data.Replace(7, "x", d.paths.Data(nodedata.StagingFolder, "x"), "", ""))
+				if got := content(); got != "new" {
+					t.Errorf("got %q in %s, want the new data; files: %q", got, c.want, files.Names(t, d.paths.Data()))
+				}
+				d.must(d.data.PutBack())
+				if got := content(); got != previous {
+					t.Errorf("after a rollback: got %q in %s, want %q", got, c.want, previous)
+				}
+			})
+		}
+	}
+}
+
+func TestALinkToAnEmptyFolderHasNoFiles(t *testing.T) {
+	dir := t.TempDir()
+	files.Mkdir(t, dir, "empty")
+	files.Write(t, filepath.Join(dir, "filled", "blocks.log"), "blocks")
+	for target, want := range map[string]bool{"empty": false, "missing": false, "filled": true} {
+		link := filepath.Join(dir, "to-"+target)
+		if err := os.Symlink(target, link); err != nil {
+			t.Fatal(err)
+		}
+		if got := hasFiles(link); got != want {
+			t.Errorf("a link to the %s folder: got %t, want %t", target, got, want)
+		}
+	}
+}
