@@ -12,13 +12,17 @@ import (
 	"time"
 
 	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/netfault"
 	"roundtable/internal/lib/urlmask"
 )
 
 // maxDocumentSize limits documents that are read into memory, in bytes.
 const maxDocumentSize = 8 << 20
 
-const maxBackoff = 30 * time.Second
+const (
+	maxBackoff    = 30 * time.Second
+	maxRetryAfter = time.Minute // caps the delay that a server can request
+)
 
 // Config configures a Client.
 type Config struct {
@@ -33,7 +37,8 @@ type Config struct {
 // Client performs the downloads for one task.
 type Client struct {
 	Config
-	http *http.Client
+	http      *http.Client
+	transport *http.Transport
 }
 
 // Request identifies a document or file on a server.
@@ -54,7 +59,11 @@ func New(cfg Config) *Client {
 	if c.Pause == nil {
 		c.Pause = Pause
 	}
-	c.http = &http.Client{Transport: Pinged(cfg.Transport, cfg.Stall), CheckRedirect: func(req *http.Request, via []*http.Request) error {
+	c.transport = Pinged(cfg.Transport, cfg.Stall)
+	if c.transport.Proxy != nil {
+		netfault.UseProxy(c.transport)
+	}
+	c.http = &http.Client{Transport: c.transport, CheckRedirect: func(req *http.Request, via []*http.Request) error {
 		last := via[len(via)-1].URL
 		if len(via) > 10 {
 			return errTooManyRedirects
@@ -112,22 +121,48 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 		return nil, c.connectionProblem(ctx, name, err)
 	}
 	resp.Body = &body{resp.Body, c, ctx, name, timer, end}
-	switch s := resp.StatusCode; {
-	case s == http.StatusOK, s == http.StatusPartialContent, s == http.StatusRequestedRangeNotSatisfiable:
+	switch resp.StatusCode {
+	case http.StatusOK, http.StatusPartialContent, http.StatusRequestedRangeNotSatisfiable:
 		return resp, nil
-	case s == http.StatusNotFound, s == http.StatusGone:
-		err = NewProblem(ErrMissing, "check the URL, and that the server has the file",
-			"%s returned %d: file not found", name, s)
-	case s == http.StatusUnauthorized, s == http.StatusForbidden:
-		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests",
-			"%s returned %d", name, s)
-	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:
-		err = NewProblem(ErrConnection, "try again later: the download will resume", "%s returned %d", name, s)
-	default:
-		err = NewProblem(ErrSource, "open the URL in a browser to see why", "%s returned %d", name, s)
 	}
-	_ = resp.Body.Close()
-	return nil, err
+	defer resp.Body.Close()
+	if err := netfault.CheckLogin(c.transport, resp); err != nil {
+		return nil, c.connectionProblem(ctx, name, err)
+	}
+	hasLogin := req.Header.Get("Authorization") != "" || r.URL.User != nil || r.URL.RawQuery != ""
+	return nil, statusProblem(name, netfault.OfResponse(resp), hasLogin)
+}
+
+// statusProblem returns the Problem for an error response. hasLogin says whether the request had any credentials.
+func statusProblem(name string, answer *netfault.Answer, hasLogin bool) error {
+	if answer.Status == http.StatusNotFound || answer.Status == http.StatusGone {
+		return NewProblem(ErrMissing, "check the URL, and that the server has the file",
+			"%s returned %d: file not found", name, answer.Status)
+	}
+	kind := ErrSource
+	if answer.Kind.Passes() {
+		kind = ErrConnection
+	}
+	return NewProblem(kind, statusHint(answer, hasLogin), "%s returned %d", name, answer.Status).Because(answer)
+}
+
+func statusHint(answer *netfault.Answer, hasLogin bool) string {
+	later := "try again later"
+	if answer.After >= time.Second {
+		later = "try again in " + answer.After.Round(time.Second).String()
+	}
+	denied := answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden
+	switch {
+	case answer.RateLimited && !hasLogin:
+		return later + "; the server may allow more requests with a token"
+	case answer.Kind.Passes():
+		return later + ": the download will resume"
+	case denied && hasLogin:
+		return "check the password or token, and the URL: some servers answer so for a missing file"
+	case denied:
+		return "check the URL, and whether the server needs a password or token: none was sent"
+	}
+	return "open the URL in a browser to see why"
 }
 
 // body is a response's body. Its stall timer runs only during a Read, so a slow disk does not count as a stall.
@@ -180,9 +215,17 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 		err = u.Err // the outer error contains the full URL with its secrets
 	}
 	var untrusted *tls.CertificateVerificationError
-	switch {
+	var proxy *netfault.ProxyError
+	switch kind := netfault.Of(err); {
+	case errors.As(err, &proxy) && kind.Passes():
+		return NewProblem(ErrConnection, proxy.Hint, "%s", name).Because(err)
+	case errors.As(err, &proxy):
+		return NewProblem(ErrSource, proxy.Hint, "%s", name).Because(err)
 	case errors.As(err, &untrusted):
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and check the clock", "the certificate of %s is not trusted", name).Because(err)
+	case kind == netfault.Untrusted:
+		return NewProblem(ErrSource, "check whether the server and the proxy need http:// or https://",
+			"%s does not answer with TLS", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
 	case name == urlmask.Hidden: // what was parsed as the host and port may be part of a credential
@@ -222,7 +265,15 @@ func (c *Client) retry(ctx context.Context, try func() (reached int64, err error
 		if failed++; failed > c.Retries {
 			return err
 		}
-		if err := c.Pause(ctx, backoff.Delay(time.Second, maxBackoff, failed-1)); err != nil {
+		pause := backoff.Delay(time.Second, maxBackoff, failed-1)
+		if answer, ok := errors.AsType[*netfault.Answer](err); ok {
+			retriesLeft := c.Retries - failed + 1
+			if answer.RateLimited && answer.After > time.Duration(retriesLeft)*maxRetryAfter {
+				return err // the limit would outlast all retries
+			}
+			pause = max(pause, min(answer.After, maxRetryAfter))
+		}
+		if err := c.Pause(ctx, pause); err != nil {
 			return err
 		}
 	}

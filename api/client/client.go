@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"roundtable/internal/lib/netfault"
 )
 
 // Config describes how to reach a cluster. Only Servers is required.
@@ -64,9 +66,7 @@ func New(cfg Config) (*Client, error) {
 		if config == nil {
 			config = &tls.Config{MinVersion: tls.VersionTLS13}
 		}
-		remote = c.configureTransport(&http.Transport{
-			TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: checkProxy,
-		})
+		remote = c.configureTransport(netfault.UseProxy(&http.Transport{TLSClientConfig: config}))
 	}
 	for _, address := range cfg.Servers {
 		e, err := parseEndpoint(address, cfg.TLS != nil && cfg.TLS.RootCAs != nil)

@@ -105,11 +105,3 @@ func serversOf(list []*endpoint) []Server {
 	}
 	return servers
 }
-
-// checkProxy names the proxy in the error when it refuses a connection. net/http would report only the status text.
-func checkProxy(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
-	if answer.StatusCode == http.StatusOK {
-		return nil
-	}
-	return fmt.Errorf("the proxy %s (https_proxy) answered %s", proxy.Host, answer.Status)
-}

@@ -15,6 +15,7 @@ import (
 	"roundtable/config"
 	"roundtable/internal/lib/backoff"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netfault"
 )
 
 const (
@@ -38,16 +39,9 @@ func newPoster() *poster {
 	return &poster{&http.Client{
 		Timeout:       postTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
+		Transport: netfault.UseProxy(&http.Transport{
 			DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10, TLSHandshakeTimeout: postTimeout,
-			Proxy: func(r *http.Request) (*url.URL, error) {
-				proxy, err := http.ProxyFromEnvironment(r)
-				if err != nil {
-					return nil, errors.New("the proxy in the environment is not a valid URL") // the error would quote it
-				}
-				return proxy, nil
-			},
-		},
+		}),
 	}}
 }
 
@@ -79,7 +73,8 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("no answer within " + postTimeout.String())
 		}
-		return "", &postError{text: fmt.Sprintf("%s: %s", to.Host, redact(to, err.Error()))}
+		failed := &postError{text: fmt.Sprintf("%s: %s", to.Host, redact(to, err.Error()))}
+		return "", hint.With(failed, hint.Of(err))
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse)) // only displayed, so a partial body will do

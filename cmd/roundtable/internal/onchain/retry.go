@@ -8,11 +8,12 @@ import (
 
 	"roundtable/clock"
 	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/netfault"
 	"roundtable/node"
 )
 
 // retryingAPI retries requests that a public API rejects temporarily, because of its rate limit or because a backend is
-// down or behind.
+// down or behind. It also retries those that a proxy fails to carry.
 type retryingAPI struct{ API }
 
 const (
@@ -32,9 +33,16 @@ func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T,
 }
 
 func isTransient(err error) bool {
-	apiErr, ok := errors.AsType[*node.APIError](err)
-	busy := ok && (apiErr.Status == http.StatusTooManyRequests || apiErr.Status >= http.StatusBadGateway)
-	return busy || errors.Is(err, node.ErrUnknownBlock)
+	if errors.Is(err, node.ErrUnknownBlock) {
+		return true
+	}
+	if apiErr, ok := errors.AsType[*node.APIError](err); ok {
+		rejected := apiErr.Status == http.StatusInternalServerError // how nodeos rejects a request
+		return !rejected && netfault.OfStatus(apiErr.Status).Passes()
+	}
+	kind := netfault.Of(err)
+	silent := kind == netfault.Unreachable || kind == netfault.Stalled // the user is waiting, and may have mistyped it
+	return kind.Passes() && !silent
 }
 
 func (p retryingAPI) Info(ctx context.Context) (node.Info, error) { return retry(ctx, p.API.Info) }
