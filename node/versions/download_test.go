@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -516,5 +517,36 @@ func TestTheVersionOfAForksTag(t *testing.T) {
 		if err != nil || got.Source != s.URL+path {
 			t.Errorf("got %q and %v, want %s", got.Source, err, path)
 		}
+	}
+}
+
+// TestAServerThatHidesMissingFiles answers 403 for them, as S3 does unless listing is allowed.
+func TestAServerThatHidesMissingFiles(t *testing.T) {
+	asset := nodeos("v1.2.2")
+	sums := []byte(sumOf(asset) + "  nodeos\n")
+	for name, c := range map[string]struct {
+		files     map[string][]byte
+		checksums string
+		want      error
+	}{
+		"the third guess":       {map[string][]byte{"/nodeos": asset, "/SHA256SUMS": sums}, "", nil},
+		"no checksum":           {map[string][]byte{"/nodeos": asset}, "", ErrNoChecksum},
+		"no access":             {nil, "", ErrSource},
+		"a file that was named": {map[string][]byte{"/nodeos": asset, "/SHA256SUMS": sums}, "sums.txt", ErrSource},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, ok := c.files[r.URL.Path]
+				if !ok {
+					w.WriteHeader(http.StatusForbidden)
+				}
+				_, _ = w.Write(body)
+			}))
+			defer s.Close()
+			_, err := home(t).Stage(t.Context(), Request{Tag: "v1.2.2", Source: s.URL + "/nodeos", Checksums: c.checksums}, nil)
+			if !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
 	}
 }

@@ -3,6 +3,7 @@ package versions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/lib/netfault"
 	"roundtable/internal/lib/urlmask"
 )
 
@@ -151,6 +153,12 @@ func (h *Home) publishedChecksum(
 		tried = append(tried, path.Base(urlmask.Mask(from.url.String())))
 		text, err := fetchSmall(ctx, c, from.request())
 		if errors.Is(err, ErrMissing) && req.Checksums == "" {
+			continue
+		}
+		guessed := req.Checksums == "" && a.How == HowURL
+		if answer, ok := errors.AsType[*netfault.Answer](err); ok && guessed && !answer.Kind.Passes() {
+			// S3 answers 403 for a missing file, unless listing is allowed.
+			tried[len(tried)-1] += fmt.Sprintf(" (%d)", answer.Status)
 			continue
 		}
 		if err != nil {
