@@ -5,43 +5,41 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"roundtable/internal/lib/s3params"
 )
 
 // awsConfig takes the region and credentials from the URL, then environment variables, then the AWS tools' default
 // locations.
-func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint bool, client *http.Client) (cfg aws.Config, err error) {
+func awsConfig(
+	ctx context.Context, q url.Values, env *environment, endpoint bool, rt *transport,
+) (cfg aws.Config, err error) {
 	enabled := func(parameter, variable string) bool {
 		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.fromList(variable)))
 		return v
 	}
 	// Bucket does its own retries, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
 	// effect.
-	if v := q.Get("rate_limiter_capacity"); v != "" {
-		if _, err := strconv.ParseInt(v, 10, 32); err != nil {
-			return cfg, problem(BadURL, errors.New("rate_limiter_capacity must be a number"), "")
-		}
+	if err := s3params.CheckQuery(q); err != nil {
+		return cfg, problem(BadURL, err, "")
 	}
 	role := q.Get("role")
-	if role != "" && !strings.HasPrefix(role, "arn:") {
-		return cfg, problem(BadURL, errors.New("role must be an ARN, such as arn:aws:iam::123456789012:role/name"), "")
-	}
 	sums := map[string]string{"request_checksum_calculation": "", "response_checksum_validation": ""}
 	for name := range sums {
 		sums[name] = strings.ToLower(cmp.Or(q.Get(name), env.get("AWS_"+strings.ToUpper(name))))
-		if !slices.Contains([]string{"", "when_supported", "when_required"}, sums[name]) {
-			return cfg, problem(BadURL, fmt.Errorf("%s must be when_supported or when_required", name), "")
+		if err := s3params.CheckChecksumMode(name, sums[name]); err != nil {
+			return cfg, problem(BadURL, err, "")
 		}
 	}
 	anonymous, _ := strconv.ParseBool(q.Get("anonymous"))
@@ -54,6 +52,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		l.SharedConfigProfile = cmp.Or(q.Get("profile"), creds.profile)
 		l.SharedCredentialsFiles, l.SharedConfigFiles = creds.credentialsFiles, creds.configFiles
 		l.Credentials = creds.static
+		l.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(rt.share) // for the default credentials
 		if enabled("dualstack", "AWS_USE_DUALSTACK_ENDPOINT") {
 			l.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
@@ -86,7 +85,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		}
 		cfg.Region = "us-east-1"
 	}
-	cfg.HTTPClient = client
+	cfg.HTTPClient = rt.client()
 	cfg.Retryer = func() aws.Retryer { return aws.NopRetryer{} } // the Bucket retries
 	newSTSClient := func() (*sts.Client, error) {
 		stsURL := env.fromList("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")

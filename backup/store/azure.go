@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
@@ -27,14 +26,15 @@ func openAzure(u *url.URL, prefix string, env *environment, o Options) (driver, 
 	if err != nil {
 		return nil, problem(TLS, err, "")
 	}
-	client, err := azureContainer(u, env, policy.ClientOptions{
-		Transport: rt.client(),
-		Retry:     policy.RetryOptions{MaxRetries: -1}, // the Bucket retries
-	})
+	client, err := azureContainer(u, env, rt)
 	if err != nil {
 		return nil, err
 	}
-	return &cloud{remote: azureBucket{client, u.Host}, prefix: prefix, transport: rt}, nil
+	c := &cloud{remote: azureBucket{client, u.Host}, prefix: prefix, transport: rt}
+	if account := u.Query().Get("storage_account"); account != "" && !isInAccount(client.URL(), account) {
+		c.overridden = []string{"storage_account (the connection string takes precedence)"}
+	}
+	return c, nil
 }
 
 type azureBucket struct {

@@ -176,3 +176,16 @@ func TestAzureWithDirectoriesAndACreateOnlySignature(t *testing.T) {
 		t.Errorf("got %v, want %v", err, backup.ErrExists)
 	}
 }
+
+func TestAConnectionStringThatOverridesTheAccountIsReported(t *testing.T) {
+	offline(t)
+	o := Options{Env: []string{
+		"AZURE_STORAGE_CONNECTION_STRING=AccountName=account;BlobEndpoint=http://127.0.0.1:1/account;AccountKey=" + azureKey,
+	}}
+	for account, want := range map[string]bool{"account": false, "other": true} {
+		unused := open(t, "azblob://kept?storage_account="+account, o).Unused()
+		if got := strings.Contains(fmt.Sprint(unused), "storage_account"); got != want {
+			t.Errorf("%s: got %q without effect, want storage_account among them: %v", account, unused, want)
+		}
+	}
+}

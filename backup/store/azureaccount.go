@@ -2,21 +2,16 @@ package store
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/backoff"
-
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	azclouds "github.com/Azure/azure-sdk-for-go/sdk/azcore/cloud"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 )
@@ -48,7 +43,11 @@ var azureSecrets = []string{
 
 // azureContainer returns a client that authenticates with a shared key, a shared access signature, a connection string,
 // or a principal.
-func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*container.Client, error) {
+func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Client, error) {
+	o := policy.ClientOptions{
+		Transport: rt.client(),
+		Retry:     policy.RetryOptions{MaxRetries: -1}, // the Bucket retries
+	}
 	account := azureAccount{name: env.get("AZURE_STORAGE_ACCOUNT"), domain: env.get("AZURE_STORAGE_DOMAIN"), protocol: env.get("AZURE_STORAGE_PROTOCOL")}
 	account.emulator, _ = strconv.ParseBool(env.get("AZURE_STORAGE_IS_LOCAL_EMULATOR"))
 	secret := env.get
@@ -96,19 +95,21 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		}
 		return container.NewClientWithNoCredential(containerURL+"?"+strings.TrimPrefix(sas, "?"), options)
 	}
-	identity, err := azurePrincipal(env, o)
+	identity, err := newAzureSignIn(env, o, rt)
 	if err != nil {
 		return nil, err
 	}
 	return container.NewClient(containerURL, identity, options)
 }
 
-// azurePrincipal signs in as the principal specified in Options.Env, or else uses Azure's default credential sources.
-func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCredential, error) {
-	client := env.fromList("AZURE_CLIENT_ID")
-	if client == "" {
-		return azidentity.NewDefaultAzureCredential(nil)
-	}
+// isInAccount reports whether a container's URL names the account, in its host or in its path.
+func isInAccount(containerURL, account string) bool {
+	u, err := url.Parse(containerURL)
+	return err == nil && (strings.HasPrefix(u.Host, account+".") || strings.HasPrefix(u.Path, "/"+account+"/"))
+}
+
+// azurePrincipal signs in as the principal specified in Options.Env.
+func azurePrincipal(env *environment, client string, o policy.ClientOptions) (azcore.TokenCredential, error) {
 	private := false // true if the authority is not one of Microsoft's known clouds
 	if authority := env.fromList("AZURE_AUTHORITY_HOST"); authority != "" {
 		o.Cloud = azclouds.Configuration{ActiveDirectoryAuthorityHost: authority}
@@ -143,34 +144,4 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 		})
 	}
 	return azidentity.NewManagedIdentityCredential(&azidentity.ManagedIdentityCredentialOptions{ClientOptions: o, ID: azidentity.ClientID(client)})
-}
-
-// azureOffline matches network errors that the library has flattened into text.
-var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no data transferred for too long|[Tt]imeout`)
-
-func classifyAzureSignIn(err error) (diagnosis, bool) {
-	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
-	switch {
-	case !ok:
-		return diagnosis{code: Credentials}, strings.Contains(err.Error(), "DefaultAzureCredential")
-	case failed.RawResponse == nil && azureOffline.MatchString(failed.Error()):
-		return diagnosis{code: Unreachable, temporary: true}, true
-	case failed.RawResponse == nil && interruptedPattern.MatchString(failed.Error()):
-		return diagnosis{code: Lost, temporary: true}, true
-	case failed.RawResponse == nil:
-		return diagnosis{code: Credentials}, true
-	}
-	v := diagnosis{code: Credentials}
-	if s := diagnoseStatus(failed.RawResponse.StatusCode); s.temporary {
-		v = s
-		v.after = backoff.RetryAfter(failed.RawResponse.Header)
-	}
-	var details struct {
-		Code        string `json:"error"`
-		Description string `json:"error_description"`
-	}
-	if body, err := runtime.Payload(failed.RawResponse); err == nil && json.Unmarshal(body, &details) == nil {
-		v.text = strings.TrimSpace(details.Code + " " + details.Description)
-	}
-	return v, true
 }

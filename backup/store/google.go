@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/backoff"
-
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
+
+	"roundtable/internal/lib/netfault"
 )
 
 // googleScope permits a token to read, write and delete objects.
@@ -24,11 +24,14 @@ const googleKeyFile = "GOOGLE_APPLICATION_CREDENTIALS"
 
 // googleAuthTransport adds a token to each request.
 func googleAuthTransport(ctx context.Context, rt *transport, env *environment) (http.RoundTripper, error) {
-	found, err := googleCredentials(context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, rt.client()), env)
+	s := &signIn{}
+	client := rt.client()
+	client.Transport = signInTransport{rt, s}
+	found, err := googleCredentials(context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, client), env)
 	if err != nil {
 		return nil, err
 	}
-	return &oauth2.Transport{Base: rt, Source: taggedTokenSource{found.TokenSource}}, nil
+	return &oauth2.Transport{Base: rt, Source: taggedTokenSource{found.TokenSource, s}}, nil
 }
 
 // googleCredentials loads the credentials file named in Options.Env, or else Google's default credentials.
@@ -54,11 +57,18 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 }
 
 // taggedTokenSource wraps a token source's errors, to distinguish them from bucket errors.
-type taggedTokenSource struct{ oauth2.TokenSource }
+type taggedTokenSource struct {
+	oauth2.TokenSource
+	signIn *signIn
+}
 
 // Token implements oauth2.TokenSource.
 func (t taggedTokenSource) Token() (*oauth2.Token, error) {
-	token, err := t.TokenSource.Token()
+	var token *oauth2.Token
+	err := t.signIn.run(func() (err error) {
+		token, err = t.TokenSource.Token()
+		return err
+	})
 	if err != nil {
 		return nil, &tokenError{err}
 	}
@@ -71,10 +81,12 @@ func (e *tokenError) Unwrap() error { return e.error }
 
 // tokenStatus extracts the HTTP status from library errors that include it only as text. The library also flattens
 // network errors into text.
-var tokenStatus = regexp.MustCompile(`status code (\d{3})|cannot fetch token: `)
+var tokenStatus = regexp.MustCompile(`(?:status code|compute: Received) (\d{3})|cannot fetch token: `)
 
 func (e *tokenError) classify() diagnosis {
-	v := diagnosis{code: Credentials}
+	if v, ok := diagnoseSignIn(e.error); ok {
+		return v
+	}
 	if answer, ok := errors.AsType[*oauth2.RetrieveError](e.error); ok {
 		details := struct {
 			Code        string `json:"error"`
@@ -83,10 +95,7 @@ func (e *tokenError) classify() diagnosis {
 		if details.Code == "" {
 			_ = json.Unmarshal(answer.Body, &details) // on failure, the status is enough
 		}
-		if s := diagnoseStatus(answer.Response.StatusCode); s.temporary {
-			v = s
-			v.after = backoff.RetryAfter(answer.Response.Header)
-		}
+		v := diagnoseTokenResponse(answer.Response)
 		v.text = cmp.Or(strings.TrimSpace(details.Code+" "+details.Description), answer.Response.Status)
 		if strings.Contains(details.Description, "iat") {
 			// "Token must be a short-lived token ... Check your iat and exp values"
@@ -94,8 +103,8 @@ func (e *tokenError) classify() diagnosis {
 		}
 		return v
 	}
-	if interruptedPattern.MatchString(e.Error()) {
-		return diagnosis{code: Lost, temporary: true}
+	if v, ok := diagnoseNetwork(e.error); ok { // the metadata server has a client of its own
+		return v
 	}
 	switch found := tokenStatus.FindStringSubmatch(e.Error()); {
 	case found == nil:
@@ -103,9 +112,13 @@ func (e *tokenError) classify() diagnosis {
 		return diagnosis{code: Unreachable, temporary: true}
 	default:
 		code, _ := strconv.Atoi(found[1])
-		if s := diagnoseStatus(code); s.temporary {
-			return s
+		if kind := netfault.OfStatus(code); kind.Passes() {
+			return diagnoseKind(kind)
 		}
+		return diagnosis{code: Credentials}
 	}
-	return v
+	if kind := netfault.OfText(e.Error()); kind.Passes() {
+		return diagnoseKind(kind)
+	}
+	return diagnosis{code: Credentials}
 }

@@ -1,91 +1,65 @@
 package store
 
 import (
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"regexp"
-	"strings"
-	"syscall"
 	"time"
+
+	"roundtable/internal/lib/netfault"
 )
 
 // maxSkew is the largest tolerated clock difference. S3 and Azure reject requests at 15 min, Google at 5 to 10.
 const maxSkew = 4 * time.Minute
 
-// interruptedPattern matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed
-// connection.
-var interruptedPattern = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
+// faultCodes are the codes for the kinds of failed requests.
+var faultCodes = map[netfault.Kind]Code{
+	netfault.Other:       Refused,
+	netfault.Untrusted:   TLS,
+	netfault.Barred:      Unreachable,
+	netfault.Unreachable: Unreachable,
+	netfault.Lost:        Lost,
+	netfault.Stalled:     Stalled,
+	netfault.Busy:        Throttled,
+	netfault.Failing:     Server,
+}
+
+func diagnoseKind(kind netfault.Kind) diagnosis {
+	return diagnosis{code: faultCodes[kind], temporary: kind.Passes()}
+}
 
 // diagnoseNetwork interprets errors below the HTTP layer; ok is false for any other error.
 func diagnoseNetwork(err error) (v diagnosis, ok bool) {
-	var dns *net.DNSError
-	var operation *net.OpError
-	var timeout net.Error
-	switch {
-	case errors.Is(err, errStalled):
-		return diagnosis{code: Stalled, temporary: true}, true
-	case isTLSError(err):
-		return diagnosis{code: TLS}, true
-	case errors.As(err, &dns):
-		return diagnosis{code: Unreachable, temporary: true}, true
-	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return diagnosis{code: Unreachable, temporary: true}, true
-	case errors.As(err, &operation) && operation.Op == "dial":
-		return diagnosis{code: Unreachable, temporary: true}, true
-	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
-		errors.Is(err, net.ErrClosed), operation != nil:
-		return diagnosis{code: Lost, temporary: true}, true
-	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
-		return diagnosis{code: Stalled, temporary: true}, true
-	case interruptedPattern.MatchString(err.Error()):
-		return diagnosis{code: Lost, temporary: true}, true
+	if errors.Is(err, errStalled) {
+		return diagnoseKind(netfault.Stalled), true
 	}
-	return diagnosis{}, false
-}
-
-// isTLSError reports whether the server's identity or protocol is the problem.
-func isTLSError(err error) bool {
-	var (
-		record      tls.RecordHeaderError
-		certificate *tls.CertificateVerificationError
-		authority   x509.UnknownAuthorityError
-		hostname    x509.HostnameError
-		invalid     x509.CertificateInvalidError
-		alert       tls.AlertError
-	)
-	return errors.As(err, &record) || errors.As(err, &certificate) || errors.As(err, &authority) || errors.As(err, &hostname) ||
-		errors.As(err, &invalid) || errors.As(err, &alert) || strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
+	kind := netfault.Of(err)
+	if kind == netfault.Other {
+		return diagnosis{}, false
+	}
+	if proxy, ok := errors.AsType[*netfault.ProxyError](err); ok { // its status says nothing about the store
+		return diagnosis{code: Unreachable, temporary: kind.Passes(), text: proxy.Error(), hint: proxy.Hint}, true
+	}
+	return diagnoseKind(kind), true
 }
 
 // diagnoseStatus interprets an HTTP status without a more specific error code.
 func diagnoseStatus(code int) diagnosis {
-	switch {
-	case code == http.StatusUnauthorized:
+	switch code {
+	case http.StatusUnauthorized:
 		return diagnosis{code: Credentials}
-	case code == http.StatusForbidden:
+	case http.StatusForbidden:
 		return diagnosis{code: Permission}
-	case code == http.StatusNotFound:
+	case http.StatusNotFound:
 		return diagnosis{code: NotFound}
-	case code == http.StatusConflict, code == http.StatusRequestTimeout:
+	case http.StatusConflict: // a concurrent write
 		return diagnosis{code: Server, temporary: true}
-	case code == http.StatusPreconditionFailed:
+	case http.StatusPreconditionFailed:
 		return diagnosis{code: Exists}
-	case code == http.StatusTooManyRequests, code == http.StatusServiceUnavailable:
-		return diagnosis{code: Throttled, temporary: true}
-	case code == http.StatusInsufficientStorage:
+	case http.StatusInsufficientStorage:
 		return diagnosis{code: NoSpace}
-	case code == http.StatusNotImplemented:
-		return diagnosis{code: Refused}
-	case code >= 500:
-		return diagnosis{code: Server, temporary: true}
 	}
-	return diagnosis{code: Refused}
+	return diagnoseKind(netfault.OfStatus(code))
 }
 
 // blameClockSkew reports a clock problem instead of an authentication or permission error if the clocks differ too much

@@ -20,6 +20,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/netfault"
 )
 
 // openS3 adds defaults for stores other than Amazon's: with an endpoint, it uses path-style addressing, omits
@@ -40,7 +41,7 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 	if err != nil {
 		return nil, problem(TLS, err, "")
 	}
-	cfg, err := awsConfig(ctx, q, env, endpoint != "", rt.client())
+	cfg, err := awsConfig(ctx, q, env, endpoint != "", rt)
 	if err != nil {
 		return nil, err
 	}
@@ -88,21 +89,6 @@ func (b *s3Bucket) read(ctx context.Context, name string) (io.ReadCloser, int64,
 		return nil, 0, withPermission("s3:GetObject", err)
 	}
 	return out.Body, aws.ToInt64(out.ContentLength), nil
-}
-
-func (b *s3Bucket) list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
-	in := &s3.ListObjectsV2Input{Bucket: b.name, Prefix: &prefix, MaxKeys: aws.Int32(pageSize)}
-	if from != "" {
-		in.ContinuationToken = &from
-	}
-	out, err := b.client.ListObjectsV2(ctx, in)
-	if err != nil {
-		return nil, "", withPermission("s3:ListBucket", err)
-	}
-	for _, o := range out.Contents {
-		objects = append(objects, backup.Object{Name: aws.ToString(o.Key), Size: aws.ToInt64(o.Size), Modified: aws.ToTime(o.LastModified)})
-	}
-	return objects, aws.ToString(out.NextContinuationToken), nil
 }
 
 func (b *s3Bucket) erase(ctx context.Context, name string) error {
@@ -155,6 +141,7 @@ var s3Codes = map[string]diagnosis{
 	"FileAlreadyExists":                  {code: Exists},                  // Alibaba
 	"ConditionalRequestConflict":         {code: Server, temporary: true}, // a concurrent write
 	"OperationAborted":                   {code: Server, temporary: true},
+	"IDPCommunicationError":              {code: Server, temporary: true}, // the token service's, with status 400
 	"SlowDown":                           {code: Throttled, temporary: true},
 	"Throttling":                         {code: Throttled, temporary: true},
 	"ThrottlingException":                {code: Throttled, temporary: true},
@@ -181,6 +168,8 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 	case errors.Is(err, errContended):
 		return diagnosis{code: Server, temporary: true, hint: "if this persists, " +
 			"delete all but the oldest version of the object"}, true
+	case errors.Is(err, errListingStuck):
+		return diagnosis{code: Wrong, hint: "use a store that implements ListObjectsV2"}, true
 	case errors.Is(err, errUnguarded):
 		return diagnosis{code: Replaces,
 			hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
@@ -203,6 +192,12 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 	return v, ok
 }
 
+// statusError is an error response, in any of the library's types.
+type statusError interface {
+	error
+	HTTPStatusCode() int
+}
+
 func diagnoseS3(err error) (diagnosis, bool) {
 	text := ""
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
@@ -217,6 +212,13 @@ func diagnoseS3(err error) (diagnosis, bool) {
 	}
 	if v, ok := diagnoseNetwork(err); ok {
 		return v, true
+	}
+	if answer, ok := errors.AsType[statusError](err); ok { // the store's or a token service's
+		if kind := netfault.OfStatus(answer.HTTPStatusCode()); kind.Passes() {
+			v := diagnoseKind(kind)
+			v.text = text
+			return v, true
+		}
 	}
 	if strings.Contains(err.Error(), "failed to refresh cached credentials") || strings.Contains(err.Error(), "get identity") ||
 		strings.Contains(err.Error(), "static credentials are empty") {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/internal/lib/netfault"
 	"roundtable/internal/lib/textlimit"
 )
 
@@ -37,7 +38,6 @@ func newTransport(o Options, caFile string) (*transport, error) {
 	t := &transport{limits: o.Limits, stall: o.Stall}
 	t.down.overriddenBy = &t.up
 	base := &http.Transport{
-		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           t.dial,
 		TLSHandshakeTimeout:   o.Stall,
 		ExpectContinueTimeout: time.Second,
@@ -46,6 +46,7 @@ func newTransport(o Options, caFile string) (*transport, error) {
 		DisableCompression:    true, // objects must arrive exactly as stored
 		Protocols:             new(http.Protocols),
 	}
+	netfault.UseProxy(base)
 	base.Protocols.SetHTTP1(true) // with HTTP/2, all transfers would share one connection and its TCP window
 	if caFile != "" {
 		pem, err := textlimit.ReadFile(caFile)
@@ -68,6 +69,15 @@ func newTransport(o Options, caFile string) (*transport, error) {
 func (t *transport) closeIdle() {
 	t.base.CloseIdleConnections()
 	t.uploads.CloseIdleConnections()
+}
+
+// share gives a library's own transport the proxy and the trusted CAs of t.
+func (t *transport) share(with *http.Transport) {
+	with.Proxy = t.base.Proxy
+	netfault.UseProxy(with)
+	if config := t.base.TLSClientConfig; config != nil && config.RootCAs != nil {
+		with.TLSClientConfig = &tls.Config{RootCAs: config.RootCAs.Clone(), MinVersion: tls.VersionTLS12}
+	}
 }
 
 // client returns a client that follows no redirects, since each request is signed for one host.
@@ -102,6 +112,11 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if context.Cause(ctx) == errStalled { //nolint:errorlint // the cause is ours as it is
 			err = fmt.Errorf("%w (%s): %w", errStalled, t.stall, err)
 		}
+		end()
+		return nil, err
+	}
+	if err := netfault.CheckLogin(pool, resp); err != nil {
+		_ = resp.Body.Close()
 		end()
 		return nil, err
 	}

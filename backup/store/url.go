@@ -23,8 +23,8 @@ var parameters = map[string][]string{
 var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips",
 	"hostname_immutable", "localemu", "conditional_writes"}
 
-// CheckURL checks a store's URL as far as possible without the network, a disk or credentials. Open performs the same
-// checks. The error is a *Problem, and does not quote the URL.
+// CheckURL checks the form of a store's URL, without the network, a disk or credentials. Open performs the same checks,
+// and those of package s3params. The error is a *Problem, and does not quote the URL.
 func CheckURL(raw string) error {
 	_, _, err := parse(raw)
 	return err

@@ -28,7 +28,7 @@ type repositoryCheck struct {
 	State      string `json:"state"` // whether the repository exists
 	Encrypted  bool   `json:"encrypted"`
 	Backups    int    `json:"backups"`
-	// variables in the repository's env_file that have no effect
+	// variables in the repository's env_file, and parameters of its URL, that have no effect
 	Unused  []string `json:"unused,omitempty"`
 	Problem string   `json:"problem,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
@@ -172,7 +172,7 @@ func printChecks(w *term.Printer, views []repositoryCheck) {
 		w.Line("  url        %s", v.URL)
 		w.Line("  store      %s", v.Store)
 		if len(v.Unused) > 0 {
-			w.Para(term.Yellow, "  unused     ", "env_file variables with no effect: "+strings.Join(v.Unused, ", "))
+			w.Para(term.Yellow, "  unused     ", "settings with no effect: "+strings.Join(v.Unused, ", "))
 		}
 		switch {
 		case v.Problem != "":
