@@ -74,7 +74,7 @@ func setupOf(sample, oneIn int) string {
 
 // applyCases gives a step its setup and its seeds, and reduces it to the sample.
 func (f *fullRun) applyCases(p plannedStep, c cases) plannedStep {
-	p.env = append(slices.Clone(p.env), setup.Variable+"="+c.Setup)
+	p.env = append([]string{setup.Variable + "=" + c.Setup}, p.env...) // the step's own choice wins
 	if c.Setup == setup.Custom {
 		f.suites[p.suite].hasCustomSetup = true
 	}

@@ -34,6 +34,7 @@ var (
 	withRace    = []string{"CGO_ENABLED=1"}
 	lessGC      = []string{"GOGC=300"} // most of a cold run is compiling and linking
 	everyMoment = []string{"ROUNDTABLE_FULL=1"}
+	customSetup = []string{"ROUNDTABLE_TEST_SETUP=custom"}
 )
 
 // fastTier has the suites of .ci/run.
@@ -133,6 +134,9 @@ var fullTier = []suite{
 		{extra: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
 			{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
+		}},
+		{extra: true, prepare: s3Server, clusters: clustersAtOnce, env: customSetup, tests: []selection{
+			{packages: "test/backup", names: "ANewMemberIsFilledFromADataBackup ANewMemberBeginsFromASnapshotFile"},
 		}},
 		{extra: true, flags: "-p=1", tests: []selection{
 			{packages: "cmd/simnodeos/sim", names: "Starts StartsAfterFaults"},
