@@ -6,12 +6,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/lib/ask"
 	"roundtable/security"
 )
 
@@ -26,10 +28,11 @@ type Authority interface {
 	Alarm(name, subject, text string)
 }
 
-const (
-	forwardJoinTimeout = 5 * time.Second
-	joinAlarmInterval  = 10 * time.Minute
-)
+const joinAlarmInterval = 10 * time.Minute
+
+// forwardJoinLimits is each member's time. One that has the request may need proposeTimeout to commit it, which uses up
+// the invite.
+var forwardJoinLimits = ask.Limits{Each: 5 * time.Second, Connected: proposeTimeout + 2*time.Second}
 
 var errNoTLS = conflict(wire.CodeJoinPlain, "this cluster has no CA, so no member can join it",
 	"a cluster without TLS is limited to one machine: create all its homes together with roundtable init")
@@ -193,14 +196,12 @@ func (s *Server) forwardJoin(r *Request, body wire.JoinRequest) (Response, error
 		return Response{}, errNoCAKey
 	}
 	state, peers := s.state(), s.cfg.Cluster.Peers()
-	for _, id := range state.MemberIDs() {
-		if id == s.cfg.Self || !peers[id].Alive {
-			continue
-		}
+	others := slices.DeleteFunc(slices.Clone(state.MemberIDs()), func(id string) bool {
+		return id == s.cfg.Self || !peers[id].Alive
+	})
+	for ctx, id := range ask.InTurn(r.Context(), others, forwardJoinLimits) {
 		var joined wire.Joined
-		ctx, cancel := context.WithTimeout(r.Context(), forwardJoinTimeout)
 		err := AskMember(ctx, s.cfg.Client, state.Members[id].API, "/cluster/join", body, &joined)
-		cancel()
 		if e, refused := errors.AsType[*wire.Error](err); err == nil || refused && e.Code != wire.CodeJoinNoCA {
 			return Response{Body: joined}, err
 		}

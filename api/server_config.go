@@ -181,7 +181,8 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	c.Client, c.Log = cmp.Or(c.Client, &http.Client{}), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Client = cmp.Or(c.Client, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}) // uses no proxy
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	return c
 }
 

@@ -9,10 +9,12 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"roundtable/api"
 	"roundtable/config"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/security"
@@ -88,14 +90,11 @@ func (m *manager) requestCertificate(ctx context.Context, request []byte) (secur
 	client := m.client()
 	defer client.CloseIdleConnections()
 	var err error
-	for _, id := range state.MemberIDs() {
-		if id == m.cfg.Manager.ID {
-			continue
-		}
+	others := slices.DeleteFunc(slices.Clone(state.MemberIDs()), func(id string) bool { return id == m.cfg.Manager.ID })
+	body := api.CertificateRequest{CSR: string(request)}
+	for ctx, id := range ask.InTurn(ctx, others, ask.Limits{Each: signRequestTimeout}) {
 		var c api.Certificate
-		askCtx, cancel := context.WithTimeout(ctx, signRequestTimeout)
-		askErr := api.AskMember(askCtx, client, state.Members[id].API, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
-		cancel()
+		askErr := api.AskMember(ctx, client, state.Members[id].API, "/cluster/certificate", body, &c)
 		if askErr == nil {
 			return security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}, nil
 		}

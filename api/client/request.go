@@ -20,6 +20,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/duration"
 )
 
@@ -168,69 +169,58 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	racing, giveUp := context.WithCancel(ctx)
+	defer giveUp()
 	queue := slices.Clone(c.snapshot())
 	if r.isChange() && !c.cfg.Direct {
 		queue = slices.DeleteFunc(queue, func(e *endpoint) bool { return e.readOnly })
 	}
 	var pending []*endpoint
 	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()
-	results := make(chan attempt, len(queue))
-	slow := time.NewTimer(r.hedge)
-	defer slow.Stop()
-	startNext := func() {
-		if len(queue) == 0 {
-			return
-		}
-		e := queue[0]
-		if r.isChange() && len(pending) > 0 {
-			c.notify(Notice{Kind: NoticeHedged, Server: e.Server, Others: serversOf(pending)})
-		}
-		queue, pending = queue[1:], append(pending, e)
-		go func() { results <- e.try(ctx, r) }()
-		slow.Reset(r.hedge)
+	race := ask.Race[*endpoint, attempt]{
+		Members: queue, Delay: r.hedge,
+		Ask: func(ctx context.Context, e *endpoint) attempt { return e.try(ctx, r) },
+		Asking: func(e *endpoint) {
+			if r.isChange() && len(pending) > 0 {
+				c.notify(Notice{Kind: NoticeHedged, Server: e.Server, Others: serversOf(pending)})
+			}
+			pending = append(pending, e)
+		},
 	}
 
 	var fallback *Response // returned if no final response arrives
-	var grace <-chan time.Time
 	var errs []error
-	for startNext(); len(pending) > 0 && ctx.Err() == nil; {
-		select {
-		case <-ctx.Done():
-		case <-slow.C:
-			startNext()
-		case <-grace:
-			if r.isChange() { // a frozen manager handles its queued requests when it resumes
-				c.notify(Notice{Kind: NoticeAbandoned, Server: fallback.Server, Others: serversOf(pending)})
+	for a := range race.Answers(racing) {
+		if a.err != nil && racing.Err() != nil {
+			break // it was abandoned, and is still pending
+		}
+		pending = slices.DeleteFunc(pending, func(e *endpoint) bool { return e == a.endpoint })
+		if a.err != nil {
+			r.uncertain = r.uncertain || !a.unsent
+			errs = append(errs, fmt.Errorf("%s: %w", a.endpoint.URL, a.err))
+			continue
+		}
+		rejection := a.resp.apiError()
+		r.uncertain = r.uncertain || (rejection != nil && rejection.mayHaveApplied())
+		switch {
+		case rejection != nil && rejection.Code == wire.CodeShownBefore:
+			fallback = a.resp // another attempt created the secret, and only its response contains it
+		case a.resp.Status != http.StatusServiceUnavailable:
+			if previous := c.recordAnswer(a.endpoint); previous != nil && fallback == nil {
+				c.notify(Notice{Kind: NoticeSwitched, Server: a.endpoint.Server, Others: []Server{previous.Server}})
 			}
-			return fallback, nil
-		case a := <-results:
-			pending = slices.DeleteFunc(pending, func(e *endpoint) bool { return e == a.endpoint })
-			if a.err != nil {
-				r.uncertain = r.uncertain || !a.unsent
-				errs = append(errs, fmt.Errorf("%s: %w", a.endpoint.URL, a.err))
-				startNext()
-				continue
-			}
-			rejection := a.resp.apiError()
-			r.uncertain = r.uncertain || rejection != nil && rejection.mayHaveApplied()
-			switch {
-			case rejection != nil && rejection.Code == wire.CodeShownBefore:
-				fallback = a.resp // another attempt created the secret, and only its response contains it
-			case a.resp.Status != http.StatusServiceUnavailable:
-				if previous := c.recordAnswer(a.endpoint); previous != nil && fallback == nil {
-					c.notify(Notice{Kind: NoticeSwitched, Server: a.endpoint.Server, Others: []Server{previous.Server}})
-				}
-				return a.resp, nil
-			case fallback == nil:
-				fallback, grace = a.resp, time.After(unavailableGrace)
-			}
-			startNext()
+			return a.resp, nil
+		case fallback == nil:
+			fallback = a.resp
+			time.AfterFunc(unavailableGrace, giveUp)
 		}
 	}
 	switch {
 	case fallback != nil:
+		abandoned := len(pending) > 0 && ctx.Err() == nil
+		if abandoned && r.isChange() { // a frozen manager handles its queued requests when it resumes
+			c.notify(Notice{Kind: NoticeAbandoned, Server: fallback.Server, Others: serversOf(pending)})
+		}
 		return fallback, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()

@@ -18,6 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
+	"roundtable/internal/lib/ask"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -163,7 +164,7 @@ func requestCertificate(ctx context.Context, client *http.Client, servers []stri
 			"specify a member that has the key: --server https://HOST:9080")
 	}
 	var all []error
-	for _, url := range servers {
+	for ctx, url := range ask.InTurn(ctx, servers, ask.Limits{Each: renewTimeout}) {
 		var c wire.Certificate
 		err := api.AskMember(ctx, client, url, "/cluster/certificate", wire.CertificateRequest{CSR: string(request)}, &c)
 		if err == nil {

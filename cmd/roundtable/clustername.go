@@ -11,6 +11,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/ask"
 )
 
 // clusterNameTimeout limits how long a command waits for the cluster's name before making its change.
@@ -31,16 +32,15 @@ func askClusterName(ctx context.Context, cl *client.Client) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	servers := cl.Split()
-	names := make(chan string, len(servers))
-	for _, server := range servers {
-		go func() {
+	race := ask.Race[*client.Client, string]{
+		Members: cl.Split(),
+		Ask: func(ctx context.Context, server *client.Client) string {
 			o, _ := server.Overview(ctx) // the change itself will report server errors
-			names <- o.Cluster
-		}()
+			return o.Cluster
+		},
 	}
-	for range servers {
-		if name := <-names; name != "" {
+	for name := range race.Answers(ctx) {
+		if name != "" {
 			return name
 		}
 	}

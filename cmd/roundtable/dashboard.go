@@ -24,6 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/web"
 )
@@ -250,15 +251,15 @@ func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *c
 	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
 	defer cancel()
 	others := slices.DeleteFunc(d.cl.Split(), func(c *client.Client) bool { return c.Servers()[0].URL == except.URL })
-	responses := make(chan *client.Response, len(others))
-	for _, c := range others {
-		go func() {
+	race := ask.Race[*client.Client, *client.Response]{
+		Members: others,
+		Ask: func(ctx context.Context, c *client.Client) *client.Response {
 			resp, _ := c.Do(ctx, http.MethodGet, "/cluster", nil) // nil on failure
-			responses <- resp
-		}()
+			return resp
+		},
 	}
-	for range others {
-		if resp := <-responses; resp != nil && resp.Status == http.StatusOK && !leaderless(resp) {
+	for resp := range race.Answers(ctx) {
+		if resp != nil && resp.Status == http.StatusOK && !leaderless(resp) {
 			d.cl.Prefer(resp.Server)
 			return resp
 		}

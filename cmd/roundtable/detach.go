@@ -18,6 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/security"
 )
@@ -142,13 +143,20 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 
 // allYielded reports whether at least one member says that production was given up, and none denies it.
 func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
-	for _, url := range urls {
-		cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Direct: true})
-		if err != nil {
-			continue
-		}
-		resp, err := cl.Do(ctx, http.MethodGet, "/health/yielded", nil)
-		if err != nil {
+	direct := &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true} // as between members: no proxy
+	race := ask.Race[string, *client.Response]{
+		Members: urls,
+		Ask: func(ctx context.Context, url string) *client.Response {
+			cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Transport: direct, Direct: true})
+			if err != nil {
+				return nil
+			}
+			resp, _ := cl.Do(ctx, http.MethodGet, "/health/yielded", nil) // nil on failure
+			return resp
+		},
+	}
+	for resp := range race.Answers(ctx) {
+		if resp == nil {
 			continue
 		}
 		if resp.Status != http.StatusOK {
@@ -156,5 +164,5 @@ func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed 
 		}
 		confirmed = true
 	}
-	return confirmed
+	return confirmed && ctx.Err() == nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/lib/ask"
 	"roundtable/manager"
 )
 
@@ -142,9 +144,11 @@ type memberLog struct {
 
 func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
 	return l.showPages(show, func() (wire.LogPage, error) {
-		return tryEachServer(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) {
-			return c.Logs(ctx, l.member, l.filter)
-		})
+		filter := l.filter
+		return tryEachServer(ctx, l.cl, l.member, filter.Wait,
+			func(ctx context.Context, c *client.Client) (wire.LogPage, error) {
+				return c.Logs(ctx, l.member, filter)
+			})
 	})
 }
 
@@ -172,20 +176,36 @@ func (l *memberLog) showPages(show func(wire.LogPage) error, fetch func() (wire.
 	return nil
 }
 
+// nextServerDelay is how long a server has before the next is asked too.
+const nextServerDelay = 2 * time.Second
+
 // tryEachServer sends a request about a member to each known server until one succeeds, since a server may be too old
 // to forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
-func tryEachServer[T any](cl *client.Client, member string,
-	ask func(*client.Client) (T, error)) (result T, failure error) {
+// wait is how long a server may hold the request on purpose.
+func tryEachServer[T any](ctx context.Context, cl *client.Client, member string, wait time.Duration,
+	send func(context.Context, *client.Client) (T, error)) (result T, failure error) {
+	type answer struct {
+		server client.Server
+		value  T
+		err    error
+	}
+	race := ask.Race[*client.Client, answer]{
+		Members: cl.Split(), Delay: wait + nextServerDelay,
+		Ask: func(ctx context.Context, c *client.Client) answer {
+			value, err := send(ctx, c)
+			return answer{c.Servers()[0], value, err}
+		},
+	}
 	best := 0
-	for _, c := range cl.Split() {
-		v, err := ask(c)
+	for a := range race.Answers(ctx) {
+		err := a.err
 		if err == nil {
-			return v, nil
+			return a.value, nil
 		}
 		rank := 1
 		if e, answered := errors.AsType[*client.Error](err); answered && e.Code == wire.CodeUnknownPath {
 			rank, err = 2, exit.New(exit.Failed,
-				fmt.Sprintf("the manager at %s is too old to serve the log of %s", c.Servers()[0].URL, member),
+				fmt.Sprintf("the manager at %s is too old to serve the log of %s", a.server.URL, member),
 				"upgrade Roundtable, or run on the member's host: journalctl -u roundtable")
 		} else if answered {
 			rank = 3
@@ -194,7 +214,7 @@ func tryEachServer[T any](cl *client.Client, member string,
 			best, failure = rank, err
 		}
 	}
-	return result, failure
+	return result, cmp.Or(failure, ctx.Err())
 }
 
 // localConfig returns the configuration of the manager whose socket the client uses, or nil. It may return an invalid

@@ -125,7 +125,7 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 		}
 		return nil
 	}
-	files, err := tryEachServer(cl, id, func(c *client.Client) ([]wire.SupportFile, error) {
+	files, err := tryEachServer(ctx, cl, id, 0, func(ctx context.Context, c *client.Client) ([]wire.SupportFile, error) {
 		return c.Support(ctx, id)
 	})
 	logErr := log.read(ctx, show)

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/antelope/authority"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/action"
@@ -35,9 +36,7 @@ func (s *Switch) checkKey(ctx context.Context, usable []*watcher) {
 
 // authorize reads the key and checks it against the chain, using the first API that can answer.
 func (s *Switch) authorize(ctx context.Context, usable []*watcher) (key *k1.PrivateKey, err error) {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	for _, w := range usable {
+	for ctx, w := range ask.InTurn(ctx, usable, ask.Limits{Each: stepTimeout}) {
 		if key, err = s.authorizeAt(ctx, w.api); !errors.Is(err, action.ErrUnchecked) {
 			break
 		}

@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/ask"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -24,6 +25,9 @@ type skew struct{ low, high time.Duration }
 
 // maxOverviewAge is how long a manager may cache an overview, plus a margin.
 const maxOverviewAge = 100 * time.Millisecond
+
+// nextMemberDelay is how long a member has before the next is asked too.
+const nextMemberDelay = time.Second
 
 // fetchOverview gets the cluster's status from the home's manager or, if that is not running, from the first member
 // that answers.
@@ -35,24 +39,49 @@ func (e *exam) fetchOverview(ctx context.Context) {
 			return
 		}
 	}
-	for _, server := range servers {
-		c, err := client.New(client.Config{
-			Servers: []string{server}, Transport: transport, Direct: true, Timeout: requestTimeout,
-		})
-		if err != nil {
+	race := ask.Race[string, *fetchedOverview]{
+		Members: servers, Delay: nextMemberDelay,
+		Ask: func(ctx context.Context, server string) *fetchedOverview { return e.overviewAt(ctx, server, transport) },
+	}
+	for found := range race.Answers(ctx) {
+		if found == nil {
 			continue
 		}
-		asked := e.Host.Now()
-		o, err := c.Overview(ctx)
-		if err != nil || o.Cluster != e.cfg.Cluster.Name && !e.running {
-			continue
-		}
-		e.cluster, e.manager = &o, c
-		if at, err := time.Parse(time.RFC3339, o.At); err == nil {
-			e.skew = skew{asked.Sub(at) - maxOverviewAge, e.Host.Now().Sub(at)}
-		}
+		e.cluster = &found.overview
+		e.manager = found.client
+		e.skew = found.skew
 		return
 	}
+}
+
+// fetchedOverview is one manager's answer.
+type fetchedOverview struct {
+	overview wire.Overview
+	client   *client.Client
+	skew     skew
+}
+
+// overviewAt asks one manager. It returns nil if that gives no overview of this cluster.
+func (e *exam) overviewAt(ctx context.Context, server string, transport http.RoundTripper) *fetchedOverview {
+	c, err := client.New(client.Config{
+		Servers: []string{server}, Transport: transport, Direct: true, Timeout: requestTimeout,
+	})
+	if err != nil {
+		return nil
+	}
+	asked := e.Host.Now()
+	o, err := c.Overview(ctx)
+	if err != nil {
+		return nil
+	}
+	if !e.running && o.Cluster != e.cfg.Cluster.Name {
+		return nil
+	}
+	found := &fetchedOverview{overview: o, client: c}
+	if at, err := time.Parse(time.RFC3339, o.At); err == nil {
+		found.skew = skew{asked.Sub(at) - maxOverviewAge, e.Host.Now().Sub(at)}
+	}
+	return found
 }
 
 // otherAPIs returns the URLs of the other members. A member that has never run knows only their gossip addresses, and

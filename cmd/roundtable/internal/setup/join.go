@@ -19,11 +19,13 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/durable"
 	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/security"
 )
 
-const joinTimeout = 30 * time.Second
+// joinLimits is each member's time. An invitation is used once, so a member that has the request is waited for.
+var joinLimits = ask.Limits{Each: 10 * time.Second, Connected: 30 * time.Second}
 
 const (
 	// JoinQuestion is the terminal prompt for a join string.
@@ -151,11 +153,9 @@ func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, ke
 // sent only to a server with a certificate from the cluster's CA.
 func sendJoin(ctx context.Context, host Host, join security.Join, request wire.JoinRequest) (j wire.Joined, err error) {
 	httpClient := host.Client(security.Introduction(join.CAs, host.Now))
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
-	defer cancel()
 	var all []error
 	hint := "can this machine reach one of their API ports? If the invitation was already used, get a new one"
-	for _, url := range join.APIs {
+	for ctx, url := range ask.InTurn(ctx, join.APIs, joinLimits) {
 		err := api.AskMember(ctx, httpClient, url, "/cluster/join", request, &j)
 		var apiErr *wire.Error
 		switch {
