@@ -391,3 +391,28 @@ func FuzzChecksums(f *testing.F) {
 		}
 	})
 }
+
+func TestRunFileIsFoundHoweverItsFolderWasPacked(t *testing.T) {
+	for name, c := range map[string]struct{ folder, beside string }{
+		"by the Finder":   {"v1.2.2", "__MACOSX/v1.2.2/._run.toml"},
+		"with attributes": {"v1.2.2", "._v1.2.2"},
+		"with a README":   {"v1.2.2", "README.md"},
+		"further down":    {"dist/v1.2.2", "dist/README.md"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := home(t)
+			const run = "[node]\nbinary = \"bin/nodeos\"\nargs = [\"--chain-threads=3\"]\n"
+			archive := zipOf(t,
+				zipEntry{c.folder + "/run.toml", 0o644, []byte(run)},
+				zipEntry{c.folder + "/bin/nodeos", 0o755, nodeos("v1.2.2")},
+				zipEntry{c.beside, 0o644, []byte("notes")})
+			if _, err := h.Stage(t.Context(), put(t, "nodeos.zip", archive), nil); err != nil {
+				t.Fatal(err)
+			}
+			v, err := h.Load("v1.2.2")
+			if want := []string{"--chain-threads=3"}; err != nil || !slices.Equal(v.Args, want) {
+				t.Errorf("got arguments %q and error %v, want %q", v.Args, err, want)
+			}
+		})
+	}
+}

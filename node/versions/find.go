@@ -6,23 +6,32 @@ import (
 	"strings"
 )
 
-// versionFolder returns the archive's top-level folder if it is the only top-level entry and contains a run.toml.
-func (t *tree) versionFolder() string {
-	var top string
-	for name := range t.seen {
-		first, _, _ := strings.Cut(name, "/")
-		if first == "." {
-			continue
-		}
-		if top != "" && top != first {
-			return ""
-		}
-		top = first
+// versionFolder returns the folder whose run.toml describes the version, or "" if the archive has no such file. That is
+// the archive's root, its only top-level folder with a run.toml, or else the nearest such folder above the binary.
+// Whatever lies beside that folder, such as a README or a Mac's attributes, is not part of the version.
+func (t *tree) versionFolder(binaryName string) string {
+	if t.seen[runName] != entryAbsent {
+		return "."
 	}
-	if t.seen[top+"/"+runName] != entryFile {
+	var tops []string
+	for _, f := range t.files {
+		if top, rest, _ := strings.Cut(f, "/"); rest == runName {
+			tops = append(tops, top)
+		}
+	}
+	if len(tops) == 1 {
+		return tops[0]
+	}
+	binary, err := t.binary(binaryName)
+	if err != nil {
 		return ""
 	}
-	return top
+	for dir := path.Dir(binary); dir != "."; dir = path.Dir(dir) {
+		if t.seen[path.Join(dir, runName)] == entryFile {
+			return dir
+		}
+	}
+	return ""
 }
 
 // binary finds nodeos among the files: by its path, or by its name in any folder.

@@ -2,6 +2,7 @@ package versions
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -107,5 +108,51 @@ func TestLink(t *testing.T) {
 	}
 	if _, err := elsewhere.Load("other"); err != nil {
 		t.Error("what a link leads to was removed with it:", err)
+	}
+}
+
+func TestRetainKeepsADownloadThatAnotherVersionUses(t *testing.T) {
+	for _, name := range []string{"by its path", "through a link"} {
+		t.Run(name, func(t *testing.T) {
+			h := home(t)
+			for _, tag := range []string{"v1.2.1", "v1.2.2"} {
+				req := put(t, "nodeos", nodeos(tag))
+				req.Tag = tag
+				if _, err := h.Stage(t.Context(), req, nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			binary := filepath.Join(h.folder("v1.2.2"), "nodeos")
+			if name == "through a link" {
+				link := filepath.Join(t.TempDir(), "nodeos")
+				if err := os.Symlink(binary, link); err != nil {
+					t.Fatal(err)
+				}
+				binary = link
+			}
+			write(t, filepath.Join(h.folder("v1.2.2+args"), runName), fmt.Appendf(nil, "node.binary = %q\n", binary), 0o644)
+			removed, err := h.Retain(0)
+			if want := []string{"v1.2.1"}; err != nil || !slices.Equal(removed, want) {
+				t.Errorf("got %q removed and error %v, want %q", removed, err, want)
+			}
+		})
+	}
+}
+
+func TestACopyOfADownloadBelongsToTheOperator(t *testing.T) {
+	h := home(t)
+	if _, err := h.Stage(t.Context(), put(t, "nodeos", nodeos("v1.2.2")), nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(h.folder("v1.2.2+tuned"), os.DirFS(h.folder("v1.2.2"))); err != nil {
+		t.Fatal(err)
+	}
+	write(t, filepath.Join(h.folder("v1.2.2+tuned"), runName), []byte("node.binary = \"nodeos\"\n"), 0o644)
+	if origin, err := h.Origin("v1.2.2+tuned"); err != nil || origin.SHA256 != "" {
+		t.Errorf("got origin %+v and error %v, want no checksum", origin, err)
+	}
+	removed, err := h.Retain(0)
+	if want := []string{"v1.2.2"}; err != nil || !slices.Equal(removed, want) {
+		t.Errorf("got %q removed and error %v, want %q", removed, err, want)
 	}
 }

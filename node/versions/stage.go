@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +18,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// stagedName is the file in a version's folder that records its origin. Folders created by an operator have none.
+// stagedName is the file in a version's folder that records its origin. Folders created by an operator have none,
+// or one that names another tag.
 const stagedName = ".staged.json"
 
 // versionTimeout limits how long a binary may take to print its version.
@@ -177,14 +176,27 @@ func (h *Home) Origin(tag string) (Staged, error) {
 }
 
 func readOrigin(v Version) (Staged, error) {
-	s := Staged{How: HowFolder}
-	if text, err := readSmall(filepath.Join(v.Dir, stagedName)); err == nil {
-		if err := json.Unmarshal(text, &s); err != nil {
-			return s, problem(ErrHome, "remove the version's folder and stage it again", "%s", filepath.Join(v.Dir, stagedName)).Because(err)
-		}
+	s, _, err := readNote(v)
+	return s, err
+}
+
+// readNote reads a version's origin. downloaded is false if an operator created the folder, perhaps as a copy of a
+// download.
+func readNote(v Version) (s Staged, downloaded bool, err error) {
+	own := Staged{Tag: v.Tag, How: HowFolder}
+	name := filepath.Join(v.Dir, stagedName)
+	text, err := readSmall(name)
+	if err != nil {
+		return own, false, nil //nolint:nilerr // there is no note
 	}
-	s.Tag = v.Tag
-	return s, nil
+	s = own
+	if err := json.Unmarshal(text, &s); err != nil {
+		return own, false, problem(ErrHome, "remove the version's folder and stage it again", "%s", name).Because(err)
+	}
+	if s.Tag != v.Tag {
+		return own, false, nil
+	}
+	return s, true, nil
 }
 
 // queryVersion queries a binary's version, which must match the tag; genesis may have any version.
@@ -270,11 +282,11 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 		return s, homeError(staging, err)
 	}
 	h.step("remove the staging folder")
-	if err := h.unpack(ctx, archive, size, staging, req, report); err != nil {
+	dir, err := h.unpack(ctx, archive, size, staging, req, report)
+	if err != nil {
 		return s, err
 	}
-	dir, err := h.verifyStaged(ctx, staging, req, &s)
-	if err != nil {
+	if err := h.verifyStaged(ctx, dir, req, &s); err != nil {
 		return s, err
 	}
 	if err := h.publish(dir, req.Tag); err != nil {
@@ -285,49 +297,52 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	return s, nil
 }
 
-// unpack checks the whole archive first, so that nothing is written if it is unsafe or space is short.
-func (h *Home) unpack(ctx context.Context, archive string, size int64, staging string, req Request, report report) error {
+// unpack checks the whole archive first, so that nothing is written if it is unsafe or space is short. It returns
+// the folder that will become the version's folder.
+func (h *Home) unpack(
+	ctx context.Context, archive string, size int64, staging string, req Request, report report,
+) (dir string, err error) {
 	f, err := os.Open(archive)
 	if err != nil {
-		return homeError(archive, err)
+		return "", homeError(archive, err)
 	}
 	defer f.Close()
 	bare := cmp.Or(req.Binary, "nodeos")
 	dryRun := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "checking the archive") })
 	if err := asProblem(walk(f, size, bare, dryRun.visit), archive); err != nil {
-		return err
+		return "", err
 	}
 	if err := h.checkSpace("unpacking "+req.Tag, dryRun.total); err != nil {
-		return err
+		return "", err
 	}
 	if err := os.Mkdir(staging, 0o755); err != nil {
-		return homeError(staging, err)
+		return "", homeError(staging, err)
 	}
 	h.step("make the staging folder")
 	root, err := os.OpenRoot(staging)
 	if err != nil {
-		return homeError(staging, err)
+		return "", homeError(staging, err)
 	}
 	defer func() { _ = root.Close() }()
 	t := newTree(ctx, h.limits, size, root, h.step, func(n int64) { report(n, dryRun.total, "unpacking") })
 	if err := asProblem(walk(f, size, bare, t.visit), staging); err != nil {
-		return err
+		return "", err
 	}
 	if err := asProblem(t.finish(), staging); err != nil {
-		return err
+		return "", err
 	}
-	if t.seen[runName] != entryAbsent || t.versionFolder() != "" {
-		return nil
+	if folder := t.versionFolder(bare); folder != "" {
+		return filepath.Join(staging, folder), nil
 	}
 	binary, err := t.binary(bare)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if err := root.Chmod(binary, 0o755); err != nil { // a .zip may lack the executable bit
-		return homeError(binary, err)
+		return "", homeError(binary, err)
 	}
 	h.step("chmod the binary")
-	return h.writeRun(staging, req.Tag, binary)
+	return staging, h.writeRun(staging, req.Tag, binary)
 }
 
 // asProblem returns a context's error unwrapped, and any other error, such as a full disk, as a *Problem.
@@ -365,36 +380,27 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 	return nil
 }
 
-// verifyStaged checks the unpacked files and records their origin. It returns the folder that will become the version's
-// folder.
-func (h *Home) verifyStaged(ctx context.Context, staging string, req Request, s *Staged) (string, error) {
-	dir := staging
-	if _, err := os.Lstat(filepath.Join(staging, runName)); errors.Is(err, fs.ErrNotExist) {
-		entries, err := os.ReadDir(staging)
-		if err != nil || len(entries) != 1 {
-			return "", homeError(staging, errors.Join(err, fmt.Errorf("%d entries", len(entries))))
-		}
-		dir = filepath.Join(staging, entries[0].Name())
-	}
+// verifyStaged checks the unpacked files and records their origin.
+func (h *Home) verifyStaged(ctx context.Context, dir string, req Request, s *Staged) error {
 	v, err := load(dir, req.Tag)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if v.Binary == "" {
-		return "", problem(ErrNoBinary, "set node.binary in run.toml", "the archive's run.toml specifies no binary")
+		return problem(ErrNoBinary, "set node.binary in run.toml", "the archive's run.toml specifies no binary")
 	}
 	if s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag); err != nil {
-		return "", err
+		return err
 	}
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err == nil {
 		err = durable.Write(filepath.Join(dir, stagedName), append(text, '\n'))
 	}
 	if err != nil {
-		return "", homeError(dir, err)
+		return homeError(dir, err)
 	}
 	h.step("note where it came from")
-	return dir, nil
+	return nil
 }
 
 func (h *Home) publish(dir, tag string) error {
