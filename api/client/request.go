@@ -33,7 +33,8 @@ const (
 	changeHedgeDelay = 500 * time.Millisecond
 	yieldHedgeDelay  = 10 * time.Second // the server waits for the end of the production window
 
-	yieldPath = "/cluster/yield"
+	yieldPath   = "/cluster/yield"
+	handoffPath = "/cluster/handoff"
 
 	unavailableGrace = 500 * time.Millisecond // how long to wait for a better response after a 503
 	maxRateLimitWait = time.Minute            // total per call
@@ -93,11 +94,20 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		r.hedge = yieldHedgeDelay
 	}
 	r.timeout = cmp.Or(c.cfg.Timeout, r.timeout)
-	if wait, err := duration.Parse(u.Query().Get("wait")); err == nil && wait > 0 {
-		r.timeout += wait
-		r.hedge += wait
+	r.allow(u.Query().Get("wait"))
+	var handoff wire.HandoffRequest
+	if u.Path == handoffPath && json.Unmarshal(r.body, &handoff) == nil {
+		r.allow(handoff.Queue) // other operations wait in the cluster, but a handoff waits in its request
 	}
 	return r, nil
+}
+
+// allow adds a duration for which the server may hold the request on purpose. The server rejects an invalid one.
+func (r *request) allow(text string) {
+	if d, err := duration.Parse(text); err == nil && d > 0 {
+		r.timeout += d
+		r.hedge += d
+	}
 }
 
 // Do sends a request to any route, including routes without a Client method. path may have a query. body is nil, a

@@ -259,3 +259,15 @@ func TestConcurrentUse(t *testing.T) {
 		}
 	})
 }
+
+func TestAQueuedHandoffIsWaitedFor(t *testing.T) {
+	for queue, want := range map[string]string{"1m": "<nil>", "": "unreachable"} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := connect(t, Config{}, delayed(30*time.Second, reply(http.StatusAccepted, `{"operation":"7"}`)))
+			_, err := c.Handoff(t.Context(), wire.HandoffRequest{To: "m2", Queue: queue})
+			if got := classify(err); got != want {
+				t.Errorf("queue %q: got %s, want %s", queue, got, want)
+			}
+		})
+	}
+}
