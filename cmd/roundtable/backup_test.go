@@ -480,3 +480,21 @@ func TestBackupCheck(t *testing.T) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
+
+func TestDirectAccessNeedsNoFileOfTheLostHome(t *testing.T) {
+	url := "file://" + t.TempDir()
+	storeBackup(t, worker.Repository{URL: url}, exampleID)
+	t.Setenv("ROUNDTABLE_CA", filepath.Join(t.TempDir(), "lost", "ca.pem"))
+	for _, args := range [][]string{
+		{"backup", "list", "--url", url},
+		{"backup", "verify", exampleID, "--url", url, "--wait"},
+		{"backup", "restore", exampleID, "--url", url, "--to", filepath.Join(t.TempDir(), "data")},
+	} {
+		if code, _, errs := command(args...); code != 0 {
+			t.Errorf("backup %s: got exit code %d, want 0: %s", args[1], code, errs)
+		}
+	}
+	if code, _, errs := command("backup", "restore", "--snapshot", "/snapshot.bin", "--url", url); code != 2 {
+		t.Errorf("--snapshot with --url: got exit code %d, want 2: %s", code, errs)
+	}
+}
