@@ -63,11 +63,19 @@ func (m *manager) sharedAlerts() []health.Alert {
 	return m.status.SharedAlerts()
 }
 
+// overlayCheck returns the check of a new overlay for this kind of cluster.
+func (m *manager) overlayCheck() func(lines string) error {
+	if m.cfg.Cluster.NoProducer {
+		return nodeupdate.CheckRelayOverlay
+	}
+	return nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != "")
+}
+
 func (m *manager) apiConfig() api.Config {
 	conf := api.Config{
 		Self: m.cfg.Manager.ID, Version: m.opts.Version, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
 		Cluster: m.cluster, Control: m.control, Operations: m.operations, Client: m.client(), Sandbox: m.cfg.Sandbox,
-		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), UsedTokens: &m.usedTokens,
+		Overlay: m.overlayCheck(), UsedTokens: &m.usedTokens,
 		MinSlots: func(h time.Duration) int {
 			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
 		},

@@ -24,6 +24,7 @@ type local struct {
 	*localnode.Node
 	update *nodeupdate.Updater
 	backup *nodebackup.Runner
+	peers  peerBook
 }
 
 // openLocal opens the node and its components without starting anything. raise adds an alarm to the history without
@@ -59,7 +60,7 @@ func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock,
 	}
 	start := localnode.Start{
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(),
-		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
+		Peers: l.countedPeers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
 		// A crash must not trigger replacing the node's data: after one, a new [bootstrap] source waits for a reload.
 		Down: !keeper.NodeSurvivedCrash(link) && l.backup.WantsBootstrap(),
@@ -74,6 +75,9 @@ func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock,
 	}
 	return l, l.Supervise(start)
 }
+
+// countedPeers returns the node's configured peers that count for rule L7. It takes no lock.
+func (l *local) countedPeers() []string { return l.peers.counted(l.update.Peers()) }
 
 // status returns the node's and gate's state for the metrics. It takes no lock.
 func (l *local) status() api.Local {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -112,9 +113,10 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 	}
 	s, _ := m.cluster.View()
 	peers, gossip := m.cluster.Peers(), m.cluster.Nodes()
+	names := m.local.peers.knownNames()
 	var others []memberAddress
 	for _, id := range s.MemberIDs() {
-		a := memberAddress{id: id, p2p: s.Members[id].P2P}
+		a := memberAddress{id: id, p2p: s.Members[id].P2P, names: names}
 		a.ip, _, _ = net.SplitHostPort(gossip[id].Gossip) // "" if unknown
 		if r := peers[id].Report.Reach; r != nil {
 			a.announced = r.Node
@@ -123,24 +125,29 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 			others = append(others, a)
 		}
 	}
-	return watch.sample(linkInput{
+	links := watch.sample(linkInput{
 		now: time.Now(), started: started, connections: connections, settings: settings,
-		own: s.Members[m.cfg.Manager.ID].P2P, others: others,
+		own: s.Members[m.cfg.Manager.ID].P2P, others: others, names: names,
 	})
+	if !m.cfg.Sandbox { // its proxies stand for the outside world
+		m.local.peers.answers.Store(new(watch.answers))
+	}
+	return links
 }
 
-// dialMembers connects the node to members missing from node.peers, such as those that joined later.
+// dialMembers connects the node to members that are not among its configured peers, such as those that joined later.
 func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
 	if links == nil || m.cfg.Sandbox { // a sandbox routes its connections through proxies
 		return
 	}
 	s, _ := m.cluster.View()
+	names := m.local.peers.knownNames()
 	for id, p := range m.cluster.Peers() {
 		address := s.Members[id].P2P
-		configured := func(peer string) bool { return options.HostPort(peer) == address }
+		configured := func(peer string) bool { return !strings.Contains(peer, ":trx") && names.Same(peer, address) }
 		if id == m.cfg.Manager.ID || address == "" || !p.Alive || p.Report.Node != "running" ||
 			!serving.OnChain(s.Cluster.ChainID, p.Report.Chain) ||
-			slices.Contains(links.Members, id) || slices.ContainsFunc(m.config().Node.Peers, configured) {
+			slices.Contains(links.Members, id) || slices.ContainsFunc(m.local.update.Peers(), configured) {
 			continue
 		}
 		if err := m.local.Client.Connect(ctx, address); err != nil {

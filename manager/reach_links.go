@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
 	"roundtable/node/options"
 )
@@ -34,6 +35,7 @@ type linkInput struct {
 	settings     []nodeargs.Setting
 	own          string // this member's p2p address
 	others       []memberAddress
+	names        netaddr.Names
 }
 
 // responder identifies who responds at an address that the node dials.
@@ -110,9 +112,9 @@ func misdialedAddress(before, now map[string]responder) (address string) {
 // answers returns who responds at each configured address.
 func (in linkInput) answers() map[string]responder {
 	answers := map[string]responder{}
-	for _, s := range in.settings {
-		if s.Key == "p2p-peer-address" && !strings.Contains(s.Value, ":trx") {
-			address := options.HostPort(s.Value)
+	for _, peer := range nodeargs.Peers(in.settings) {
+		if !strings.Contains(peer, ":trx") {
+			address := options.HostPort(peer)
 			answers[address] = in.answerAt(address)
 		}
 	}
@@ -120,7 +122,8 @@ func (in linkInput) answers() map[string]responder {
 }
 
 func (in linkInput) answerAt(address string) responder {
-	if address == in.own || slices.ContainsFunc(in.others, func(a memberAddress) bool { return a.p2p == address }) {
+	isItself := in.names.Same(address, in.own) || in.names.Contains(ownAddresses(in.settings), address)
+	if isItself || slices.ContainsFunc(in.others, func(a memberAddress) bool { return in.names.Same(a.p2p, address) }) {
 		return byMember
 	}
 	for _, dial := range in.connections {
@@ -174,9 +177,13 @@ func satisfiesDial(c, dial node.Connection) bool {
 type memberAddress struct {
 	id, ip, p2p string
 	announced   uint32
+	names       netaddr.Names
 }
 
 func (a memberAddress) matches(c node.Connection) bool {
+	if c.Peer != "" && a.names.Same(c.Peer, a.p2p) {
+		return true
+	}
 	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
 	_, port, _ := options.SplitEndpoint(c.Address())
 	return options.HostPort(c.Address()) == a.p2p || addressTag(options.HostPort(announced)) == a.announced ||

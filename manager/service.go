@@ -154,7 +154,7 @@ func (w *serviceWatcher) run(ctx context.Context) error {
 func (w *serviceWatcher) sample() {
 	st := w.local.Supervisor.Status()
 	view, _ := w.local.Monitor.View()
-	w.service.offer.Store(w.offers.read(w.config(), st, view, w.local.backup.History().History))
+	w.service.offer.Store(w.offers.read(w.config(), w.local.update.Next(), st, view, w.local.backup.History().History))
 	w.followChain()
 	in := w.input(st, view)
 	v := verdict{

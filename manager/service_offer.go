@@ -22,14 +22,15 @@ type offerReader struct {
 	fromFiles offer.Offer
 }
 
-func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, kept nodehistory.History) *offer.Offer {
+func (r *offerReader) read(
+	c *config.Config, setup node.Setup, st node.Status, view *node.View, kept nodehistory.History,
+) *offer.Offer {
 	every := offerRefreshInterval
 	if r.fromFiles.KeepsHistory() && r.fromFiles.FirstHistory == 0 { // the history logs are still empty
 		every = time.Second
 	}
 	if st.State != r.state || time.Since(r.readAt) >= every {
-		template, _ := c.Template()
-		n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
+		n := nodehistory.Of(c.Node.ConfigDir, setup.DataDir, setup.Settings())
 		r.state, r.readAt, r.fromFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
 		r.fromFiles.FirstHistory = n.FirstBlock()
 	}

@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/lib/netaddr"
 )
 
 // The account may also produce outside this cluster: on the node that the cluster replaces, or on one that was started
@@ -89,9 +90,9 @@ func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 // hasNoOutsidePeers reports whether a node is connected to none of its peers outside the cluster. The members' nodes
 // connect to each other first, and all of them may be behind.
 func hasNoOutsidePeers(s *fsm.State, n NodeView) bool {
-	members := memberPeers(s)
-	outside := slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return slices.Contains(members, p) })
-	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, func(p string) bool { return slices.Contains(n.Connected, p) })
+	outside := outsidePeers(s, n)
+	isConnected := func(peer string) bool { return netaddr.Contains(n.Connected, peer) }
+	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, isConnected)
 }
 
 // Elsewhere returns a message if the account produces outside this cluster: since when, and what to do. It returns ""

@@ -9,6 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/lib/netaddr"
 )
 
 // reportInterval is the time between a member's reports; important changes are reported immediately.
@@ -133,8 +134,14 @@ func (m *Manager) reportedRepositories() []string {
 
 // MissesPeers reports whether a node has no p2p peers even though some outside the cluster are configured [L7].
 func MissesPeers(s *fsm.State, n NodeView) bool {
+	return n.Peers == 0 && len(outsidePeers(s, n)) > 0
+}
+
+// outsidePeers returns the node's configured peers that are not members' nodes. It resolves no host names: the manager
+// has already left out the members that it recognized by them.
+func outsidePeers(s *fsm.State, n NodeView) []string {
 	members := memberPeers(s)
-	return n.Peers == 0 && slices.ContainsFunc(n.Configured, func(p string) bool { return !slices.Contains(members, p) })
+	return slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return netaddr.Contains(members, p) })
 }
 
 // reportedBlocks holds the newest blocks that this member reported as signed. Safe for concurrent use.

@@ -58,6 +58,9 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 			if err := checkOwnConfig(ctx, c); err != nil {
 				return err
 			}
+			if err := nodeupdate.CheckFolders(c); err != nil {
+				return err
+			}
 			bootstrapErr = checkBootstrapSource(con, c)
 		}
 		cl, err := target.Profile{Home: home}.Connect(client.Config{}, m.stdin, m.now)

@@ -56,7 +56,9 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
 	}
 	b.BLSKeys = providedKeys(ini, func(key, _ string) bool { return strings.HasPrefix(key, "PUB_BLS_") })
-	u.publishSetup(b)
+	running := b
+	running.Text = ini
+	u.publishSetup(running, k.Program.Args)
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
 	u.publishView(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })

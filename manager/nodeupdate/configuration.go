@@ -18,6 +18,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/statesize"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/hint"
@@ -92,6 +93,10 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 		local.Revision++
 	}
 	if local.Template, local.from, err = u.ownLines(); err != nil {
+		return local, b, err
+	}
+	u.written = new(local)
+	if err := u.checkEmptied(previous); err != nil {
 		return local, b, err
 	}
 	text, err := textfile.Read(loggingFile(c))
@@ -209,6 +214,11 @@ type configIndex struct {
 	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node came up with
 	Version string `json:"version,omitempty"` // tag of the previous version
 	Started string `json:"started,omitempty"` // tag of the version at the last start
+
+	// Folders are the node's folders of data at its last start. Those in the home are relative to it.
+	Folders nodedirs.Stores `json:"folders,omitempty"`
+	// UncheckedPeers are the peers that the node had under a release which knew only those in node.peers.
+	UncheckedPeers []string `json:"unchecked_peers,omitempty"`
 
 	// From the last known state of the cluster:
 

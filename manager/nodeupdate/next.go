@@ -9,26 +9,31 @@ import (
 )
 
 // Next returns what the node gets at its next start: the adopted configuration, with the lines and arguments of the
-// current version. It needs no config.ini, and ignores an edit that has not been rolled out. Config lacks the manager's
-// own settings, and may contain private keys. Next never blocks.
+// current version. It needs no config.ini, and ignores an edit that has not been rolled out. Config may contain private
+// keys. Next never blocks.
 func (u *Updater) Next() node.Setup { return *u.nextSetup.Load() }
 
 // publishNext updates Next's result. The caller holds u.mu, unless nothing is running yet.
-func (u *Updater) publishNext() {
+func (u *Updater) publishNext() { u.nextSetup.Store(new(u.setupOf(u.adopted, u.currentVersion()))) }
+
+// currentVersion returns the version that `current` points to or, while that is broken, the one of the last start. The
+// caller holds u.mu, unless nothing is running yet.
+func (u *Updater) currentVersion() version {
 	v, err := u.version("")
 	if err != nil {
-		v = u.starting // the node cannot start with a broken version, and its data stays where it is
+		return u.starting
 	}
-	u.nextSetup.Store(new(u.setupOf(u.adopted, v)))
+	return v
 }
 
-// setupOf returns the setup of a node with this configuration and version.
+// setupOf returns the setup of a node with this configuration and version. If no config.ini can be built, for example
+// while a signer's keys are unknown, it has only the operator's lines.
 func (u *Updater) setupOf(c configuration, v version) node.Setup {
-	text, _ := c.lines(v) // the node cannot start with invalid lines, and build reports them
-	lines, _ := nodeargs.ParseINI(text)
-	for _, peer := range c.Peers {
-		lines = append(lines, node.Setting{Key: "p2p-peer-address", Value: peer})
+	text, _ := c.lines(v) // build reports invalid lines
+	if b, err := c.build(u.Settings, v); err == nil {
+		text = string(b.Text)
 	}
+	lines, _ := nodeargs.ParseINI(text) // generated, so always valid
 	program := node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, c.Path), Args: slices.Concat(c.Args, v.Args)}
 	return node.Setup{Program: program, DataDir: u.Config().Node.DataDir, Config: lines}
 }
@@ -41,4 +46,10 @@ func (c configuration) lines(v version) (string, error) {
 		node.Layer{Name: inOverlay, Text: c.Overlay},
 		node.Layer{Name: "config of run.toml, version " + v.Tag, Text: v.Overlay},
 	)
+}
+
+// settingsOf returns the settings in effect for a generated config.ini and these arguments.
+func settingsOf(ini []byte, args []string) []node.Setting {
+	lines, _ := nodeargs.ParseINI(string(ini)) // nodeos does not start with an invalid file
+	return node.Setup{Config: lines, Program: node.Program{Args: args}}.Settings()
 }

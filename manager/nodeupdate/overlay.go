@@ -11,22 +11,36 @@ import (
 // CheckOverlay rejects a cluster overlay from which no node's config.ini could be built, or that sets options which
 // roundtable overrides. The error is a *fsm.Refusal and contains no private key. The check needs no node, so it also
 // works on a witness.
-func CheckOverlay(lines string) error { return checkOverlay(lines, false) }
+func CheckOverlay(lines string) error { return checkOverlay(lines, genericProducer()) }
 
 // OverlayCheck returns a check like CheckOverlay. If sendsTransactions is set, as in a cluster with [finalizer], the
 // check also rejects an overlay that turns off api-accept-transactions.
 func OverlayCheck(sendsTransactions bool) func(lines string) error {
-	return func(lines string) error { return checkOverlay(lines, sendsTransactions) }
+	generic := genericProducer()
+	generic.SendsTransactions = sendsTransactions
+	return func(lines string) error { return checkOverlay(lines, generic) }
 }
 
-func checkOverlay(lines string, sendsTransactions bool) error {
+// CheckRelayOverlay is CheckOverlay for a cluster without a producer.
+func CheckRelayOverlay(lines string) error { return checkOverlay(lines, genericRelay()) }
+
+// genericRelay and genericProducer return placeholder settings for any such member.
+func genericRelay() node.Settings {
+	return node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Fence: node.FenceGate}
+}
+
+func genericProducer() node.Settings {
+	s := genericRelay()
+	s.Producers = []string{"-"}
+	s.Keys = []string{"-"}
+	s.Socket = "/gate.sock"
+	return s
+}
+
+func checkOverlay(lines string, generic node.Settings) error {
 	refuse := func(message, hint string) error {
 		return &fsm.Refusal{Rule: fsm.ErrConfig.Rule, Message: "the overlay: " + message, Hint: hint}
 	}
-	// Placeholder settings for a generic member.
-	generic := node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Producers: []string{"-"},
-		Fence: node.FenceGate, Keys: []string{"-"}, Socket: "/gate.sock"}
-	generic.SendsTransactions = sendsTransactions
 	b, err := configuration{Overlay: lines}.build(generic, version{})
 	all, _ := node.ParseINI(lines) // build has already rejected invalid lines
 	var c *node.ConfigError

@@ -24,26 +24,34 @@ type Preview struct {
 // ErrNoPreview means that the template is in a ConfigMap that no manager has read yet.
 var ErrNoPreview = errors.New("node.config_map is read when the manager starts")
 
-// PreviewStart builds the node's configuration as a starting manager would, without writing anything.
-func PreviewStart(c *config.Config) (Preview, error) {
-	u := &Updater{Options: Options{Node: new(localnode.Node), Settings: localnode.SettingsOf(c)}}
+// openPreview returns an Updater that only reads a home, and the home's current version.
+func openPreview(c *config.Config) (u *Updater, v version, err error) {
+	u = &Updater{Options: Options{Node: new(localnode.Node), Settings: localnode.SettingsOf(c)}}
 	u.conf.Store(c)
 	if c.Manager.Reader {
 		u.Settings.DeepMind = &node.DeepMind{File: os.DevNull, NoConsole: !c.Reader.Console} // any file will do
 	}
-	stored, err := openConfigs(filepath.Join(c.Manager.Home, configsFolder))
-	if err != nil {
-		return Preview{}, err
+	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsFolder)); err != nil {
+		return nil, v, err
 	}
-	v, err := u.previewVersion()
+	v, err = u.previewVersion()
+	return u, v, err
+}
+
+// PreviewStart builds the node's configuration as a starting manager would, without writing anything.
+func PreviewStart(c *config.Config) (Preview, error) {
+	u, v, err := openPreview(c)
 	if err != nil {
 		return Preview{}, err
 	}
 	var b builtFiles
-	u.adopted, b, err = u.read(stored.Overlay, configuration{}, v)
+	u.adopted, b, err = u.read(u.configs.Overlay, configuration{}, v)
 	if _, unread := errors.AsType[*unreadError](err); unread {
 		return Preview{}, ErrNoPreview
 	} else if err != nil {
+		return Preview{}, err
+	}
+	if err := u.checkFolders(u.adopted, v); err != nil {
 		return Preview{}, err
 	}
 	p := Preview{Setup: node.Setup{Program: u.programFor(v), DataDir: c.Node.DataDir}, BLSKeys: b.BLSKeys,
@@ -73,4 +81,18 @@ func (u *Updater) previewVersion() (v version, err error) {
 // CheckFinalizerKeys rejects a BLS key that another member has. others maps public keys to member ids.
 func (p Preview) CheckFinalizerKeys(others map[string]string) error {
 	return configIndex{Others: others}.checkKeys(p.BLSKeys)
+}
+
+// CheckFolders returns an error if the node would leave its data behind under this config.toml, as after a change of
+// node.data_dir, even without the edits that wait for a rollout. It writes nothing.
+func CheckFolders(c *config.Config) error {
+	u, v, err := openPreview(c)
+	if err != nil {
+		return nil //nolint:nilerr // the manager reports a broken home
+	}
+	adopted, err := u.configs.get(u.configs.Adopted)
+	if err != nil {
+		return nil //nolint:nilerr // the node has no configuration yet
+	}
+	return u.checkFolders(adopted, v)
 }

@@ -83,6 +83,12 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, progress func(perce
 	if err := u.checkStateSize(b, conf, current); err != nil {
 		return "", err
 	}
+	u.mu.Lock()
+	err = u.checkFolders(conf, v)
+	u.mu.Unlock()
+	if err != nil {
+		return "", err
+	}
 	note, err := u.runPrechecks(ctx, v, conf)
 	if err != nil {
 		return "", err

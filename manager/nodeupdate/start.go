@@ -13,6 +13,7 @@ import (
 
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/hint"
 	"roundtable/node"
@@ -40,12 +41,16 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 		return node.Program{}, err
 	}
 	u.starting = v
-	if !u.hasProcess() { // the overlay may name the folders for the node's first data
-		if err := u.applyFirstOverlay(); err != nil {
-			return node.Program{}, err
-		}
-	}
 	u.publishNext()
+	if u.hasProcess() {
+		return u.programFor(v), nil
+	}
+	if err := u.applyFirstOverlay(); err != nil { // it may name the folders for the node's first data
+		return node.Program{}, err
+	}
+	if err := u.holdForFolders(); err != nil {
+		return node.Program{}, err
+	}
 	return u.programFor(v), nil
 }
 
@@ -85,6 +90,9 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.applyFirstOverlay(); err != nil {
 		return err
 	}
+	if err := u.holdForFolders(); err != nil { // again, since the configuration may have changed
+		return err
+	}
 	if err := u.publishKeys(); err != nil {
 		return err
 	}
@@ -98,7 +106,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		u.reportNotStarted(err)
 		return err
 	}
-	u.publishSetup(b)
+	u.publishSetup(b, p.Args)
 	if lines := u.Dropped(u.adopted.Overlay); len(lines) > 0 {
 		u.Log.Warn("an overlay drops entries of a list", "lines", strings.Join(lines, "; "))
 	}
@@ -113,7 +121,10 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := errors.Join(
 		durable.Write(ini, b.Text),
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
-		u.configs.update(func(k *configIndex) { k.Started = u.starting.Tag }),
+		u.configs.update(func(k *configIndex) {
+			k.Started = u.starting.Tag
+			k.Folders = u.portable(u.storesOf(u.adopted, u.starting))
+		}),
 	); err != nil {
 		return err
 	}
@@ -128,9 +139,9 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 }
 
 // publishSetup records what other components need to know about the node's configuration. The caller holds u.mu.
-func (u *Updater) publishSetup(b builtFiles) {
+func (u *Updater) publishSetup(b builtFiles, args []string) {
 	u.finalizers.Store(&b.BLSKeys)
-	u.peers.Store(new(u.adopted.Peers))
+	u.peers.Store(new(nodeargs.Peers(settingsOf(b.Text, args))))
 	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
 }
 

@@ -18,6 +18,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/child"
 	"roundtable/kube"
 	"roundtable/logkey"
@@ -45,9 +46,11 @@ type Updater struct {
 	view       notify.Value[operations.UpdaterView]
 	finalizers atomic.Pointer[[]string]  // public BLS keys at the node's last start
 	layers     atomic.Pointer[ownLayers] // from the node's last start
-	peers      atomic.Pointer[[]string]  // p2p-peer-address entries of config.toml at that start
+	peers      atomic.Pointer[[]string]  // p2p-peer-address entries at that start
 
 	nextSetup atomic.Pointer[node.Setup] // read through Next
+
+	uncheckedPeers []string // configs.UncheckedPeers, which does not change after Open
 
 	cluster atomic.Pointer[stateView] // nil until the cluster's state is current
 
@@ -75,6 +78,8 @@ type Updater struct {
 	overlaid         uint64   // configs.Overlaid at the last check
 	lastSignerKeys   []string // result of signerKeys at the last check
 	problem          string   // the last problem reported
+
+	written *configuration // the files as last read, even if they were rejected; nil before that
 
 	votesLost string // the reason given in the last lost-votes alarm
 
@@ -117,7 +122,7 @@ type Options struct {
 // a cluster overlay that has not been rolled out, because after a power failure that overlay would take effect on all
 // members at once. If the configuration failed here before, does not produce a valid config.ini, or has another
 // member's finalizer key, Open uses the last adopted one, or returns an error if there is none. With Options.Successor
-// set, it always keeps the adopted configuration.
+// set, it always keeps the adopted configuration. Otherwise it fails if the node would not find its data.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), keyConflict: make(chan struct{}, 1), noVoteRecord: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
@@ -126,7 +131,6 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	u.configMapAnswered = make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
-	u.peers.Store(&[]string{})
 	var err error
 	if u.versions, err = layOut(c.Manager.Home, u.reserved); err != nil {
 		return nil, err
@@ -143,7 +147,15 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if err := u.open(); err != nil {
 		return nil, err
 	}
+	if !u.Successor { // otherwise the node may be running, and is held back at its next start
+		// Holding the node back would not be enough: a bootstrap would fill the empty folders.
+		if err := u.checkAdoptedFolders(u.currentVersion()); err != nil {
+			return nil, err
+		}
+	}
+	u.uncheckedPeers = u.configs.UncheckedPeers
 	u.publishView(func(*operations.UpdaterView) {})
+	u.peers.Store(new(nodeargs.Peers(u.Next().Settings())))
 	return u, nil
 }
 
@@ -182,21 +194,27 @@ func (u *Updater) poke() {
 func (u *Updater) open() error {
 	previous, previousErr := u.configs.get(u.configs.Adopted)
 	u.adopted = previous
-	u.peers.Store(&previous.Peers)
+	if err := u.recordEarlierStart(previous); err != nil {
+		u.Log.Warn("cannot record the folders of the node's data", logkey.Err, err)
+	}
 	if u.Successor && previousErr == nil {
 		u.checkDisk()
 		return nil
 	}
 	overlay := u.configs.Overlay
-	if u.configs.Unproven && previousErr == nil {
+	current := u.currentVersion()
+	withOverlay := previous
+	withOverlay.Overlay = overlay
+	if u.configs.Unproven && previousErr == nil && len(u.movedAhead(withOverlay, current)) == 0 {
 		overlay = previous.Overlay // a rollout will apply the new overlay
 	}
 	u.rescueGeneratedKey()
 	local, b, err := u.read(overlay, previous, version{}) // a version's overlay is checked when the node starts
 	// If there is no previous configuration to fall back on, a key conflict instead keeps the node from starting.
 	if err == nil && previousErr == nil && local.hash() != u.configs.Adopted {
-		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local))
+		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local), u.checkFolders(local, current))
 	}
+	failedBefore := previousErr == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted
 	var unread *unreadError
 	switch {
 	case previousErr != nil && errors.As(err, &unread):
@@ -205,7 +223,7 @@ func (u *Updater) open() error {
 		return err // a bad template must fail the manager's start, not just nodeos'
 	case err != nil:
 		u.report("", rejectedPrefix+reason(err))
-	case previousErr == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
+	case failedBefore && len(u.movedAhead(local, current)) == 0:
 		u.onDisk = u.configs.Refused
 		u.Log.Warn("new configuration failed before, the node keeps the previous one", "config", u.onDisk)
 	default:
@@ -217,7 +235,6 @@ func (u *Updater) open() error {
 		}
 		u.adopted = local
 	}
-	u.peers.Store(&u.adopted.Peers)
 	if overlay != u.configs.Overlay {
 		u.checkDisk()
 	}
@@ -263,8 +280,11 @@ func (u *Updater) Problems() health.Problems {
 // Finalizers returns the public BLS keys at the node's last start.
 func (u *Updater) Finalizers() []string { return *u.finalizers.Load() }
 
-// Peers returns the p2p-peer-address entries at the node's last start.
+// Peers returns the p2p-peer-address entries at the node's last start, wherever they were configured.
 func (u *Updater) Peers() []string { return *u.peers.Load() }
+
+// UncheckedPeers returns the peers that the node had under a release which knew only those in node.peers.
+func (u *Updater) UncheckedPeers() []string { return u.uncheckedPeers }
 
 // View returns the node's version and configuration, as reported to the controllers. It never blocks.
 func (u *Updater) View() operations.UpdaterView { return u.view.Load() }
@@ -371,7 +391,7 @@ func (u *Updater) next(tag, config string) (version, configuration, error) {
 	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return v, conf, u.configs.checkKeys(b.BLSKeys)
+	return v, conf, cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkFolders(conf, v))
 }
 
 // switchTo selects a version and a configuration for the next start, each atomically, and records the previous ones.

@@ -1,6 +1,7 @@
 package nodeupdate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -175,7 +176,7 @@ func (u *Updater) checkDisk() {
 		}
 	}
 	if err == nil {
-		err = u.checkRemovedKeys(local)
+		err = cmp.Or(u.checkRemovedKeys(local), u.checkFolders(local, u.currentVersion()))
 	}
 	if err == nil {
 		u.supplied.offered = b.BLSKeys

@@ -85,3 +85,17 @@ func Lookup(settings []Setting, key string) (value string, found bool) {
 	}
 	return "", false
 }
+
+// Values returns the values of a key that are not empty.
+func Values(settings []Setting, key string) []string {
+	var values []string
+	for _, s := range settings {
+		if s.Key == key && s.Value != "" {
+			values = append(values, s.Value)
+		}
+	}
+	return values
+}
+
+// Peers returns the addresses that a nodeos with these settings dials, with their suffixes.
+func Peers(settings []Setting) []string { return Values(settings, "p2p-peer-address") }

@@ -31,6 +31,13 @@ func Managed(configDir, dataDir string) []string {
 	return []string{"--config-dir", configDir, "--data-dir", dataDir, "-e", "--pause-on-startup"}
 }
 
+// WithManaged returns the managed arguments followed by args. It omits -e from args, because nodeos refuses a repeated
+// switch.
+func WithManaged(configDir, dataDir string, args []string) []string {
+	own := Parse(args).Without(func(o Option) bool { return o.Is("enable-stale-production") })
+	return append(Managed(configDir, dataDir), own.Args()...)
+}
+
 // Parse splits arguments into options. Every word belongs to exactly one option, except that joined short options such
 // as -ex are separated.
 func Parse(args []string) Line {

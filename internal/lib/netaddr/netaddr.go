@@ -109,6 +109,9 @@ func (n Names) Collide(a, b string) bool {
 // Same is [Names.Same] without any lookup.
 func Same(a, b string) bool { return Names(nil).Same(a, b) }
 
+// Contains is [Names.Contains] without any lookup.
+func Contains(list []string, address string) bool { return Names(nil).Contains(list, address) }
+
 // lookupTimeout limits a whole Lookup.
 const lookupTimeout = 2 * time.Second
 

@@ -18,6 +18,7 @@ import (
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
+	"roundtable/manager/nodeupdate"
 	"roundtable/textfile"
 )
 
@@ -90,6 +91,9 @@ func nodeFiles(c *config.Config) []string {
 	current, _ := nodedirs.Load(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args)
 	planned := nodedirs.Of(c.Node.ConfigDir, c.Node.DataDir, nodeargs.Merge(next, nodeargs.Parse(c.Node.Args)))
 	files := append(current.Real(), planned.Real()...)
+	if start, err := nodeupdate.PreviewStart(c); err == nil { // adds the cluster's overlay and the version's options
+		files = append(files, nodedirs.Of(c.Node.ConfigDir, start.DataDir, start.Settings()).Real()...)
+	}
 	if program, err := exec.LookPath(c.Node.Path); err == nil {
 		files = append(files, program)
 	}

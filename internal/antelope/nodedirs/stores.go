@@ -1,0 +1,100 @@
+package nodedirs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"roundtable/internal/lib/fsutil"
+)
+
+// Stores maps options such as "blocks-dir" to the folders in which a node keeps data that it reads again. Archives are
+// not among them, since nodeos only writes there.
+type Stores map[string]string
+
+// storeKind tells how to recognize the data of one of the Stores.
+type storeKind struct {
+	option    string
+	what      string
+	subfolder string
+	files     *regexp.Regexp
+}
+
+var storeKinds = []storeKind{
+	{"blocks-dir", "block log", "", regexp.MustCompile(`^blocks\.log$`)},
+	{"blocks-retained-dir", "retained blocks", "", regexp.MustCompile(`^blocks-\d+-\d+\.log$`)},
+	{"state-dir", "state", "", regexp.MustCompile(`^shared_memory\.bin$`)},
+	{"state-history-dir", "state history", "", regexp.MustCompile(`_history\.log$`)},
+	{"state-history-retained-dir", "retained state history", "", regexp.MustCompile(`_history-\d+-\d+\.log$`)},
+	{"trace-dir", "traces", "", regexp.MustCompile(`^trace_.*\.c?log$`)},
+	{"finalizers-dir", "record of votes", "", regexp.MustCompile(`^safety\.dat$`)},
+	// The manager rebuilds the state from these. The snapshots beside them are the operator's.
+	{"snapshots-dir", "local chain snapshots", "local", regexp.MustCompile(`\.bin$`)},
+}
+
+// Stores returns the node's folders of data, without those of plugins that are off.
+func (d Dirs) Stores() Stores {
+	stores := Stores{
+		"blocks-dir":          d.Blocks,
+		"blocks-retained-dir": d.RetainedBlocks,
+		"state-dir":           d.State,
+		"finalizers-dir":      d.Finalizers,
+		"snapshots-dir":       d.Snapshots,
+	}
+	if d.writesHistory {
+		stores["state-history-dir"] = d.StateHistory
+	}
+	if d.writesHistory && d.RetainedHistory != "" {
+		stores["state-history-retained-dir"] = d.RetainedHistory
+	}
+	if d.writesTraces {
+		stores["trace-dir"] = d.Traces
+	}
+	return stores
+}
+
+// Move is data that is in one folder, while a node would look for it in another.
+type Move struct {
+	Option   string // such as "blocks-dir"
+	What     string // such as "block log"
+	From, To string
+}
+
+// MovesTo lists the data in s that a node with the folders next would not find. An unreadable folder of s counts as
+// having data, and an unreadable one of next as empty.
+func (s Stores) MovesTo(next Stores) []Move {
+	var moves []Move
+	for _, kind := range storeKinds {
+		from, to := s[kind.option], next[kind.option]
+		if from == "" || to == "" || fsutil.SamePath(from, to) {
+			continue
+		}
+		if has, err := kind.isIn(from); !has && err == nil {
+			continue
+		}
+		if has, _ := kind.isIn(to); !has {
+			moves = append(moves, Move{Option: kind.option, What: kind.what, From: from, To: to})
+		}
+	}
+	return moves
+}
+
+// isIn reports whether a folder has a file of this kind that is not empty.
+func (k storeKind) isIn(dir string) (bool, error) {
+	dir = filepath.Join(dir, k.subfolder)
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	for _, entry := range entries {
+		if !k.files.MatchString(entry.Name()) {
+			continue
+		}
+		if info, err := os.Stat(filepath.Join(dir, entry.Name())); err == nil && info.Size() > 0 {
+			return true, nil
+		}
+	}
+	return false, err
+}

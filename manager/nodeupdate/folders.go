@@ -1,0 +1,137 @@
+package nodeupdate
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/node"
+)
+
+// To nodeos, and to the manager's repairs, a new and empty folder looks as if its data had been deleted. So the folders
+// of each start are recorded, and no node is started in a way that leaves data behind in one of them.
+
+// storesOf returns the folders of data of a node with this configuration and version.
+func (u *Updater) storesOf(c configuration, v version) nodedirs.Stores {
+	setup := u.setupOf(c, v)
+	return nodedirs.Of(u.Config().Node.ConfigDir, setup.DataDir, setup.Settings()).Stores()
+}
+
+// portable makes the folders in the home relative to it, so that the record stays true if the home is moved or copied.
+func (u *Updater) portable(stores nodedirs.Stores) nodedirs.Stores {
+	record := nodedirs.Stores{}
+	for option, dir := range stores {
+		record[option] = dir
+		if inside, err := filepath.Rel(u.Config().Manager.Home, dir); err == nil && filepath.IsLocal(inside) {
+			record[option] = inside
+		}
+	}
+	return record
+}
+
+// lastStores returns the folders of the node's last start; none before the first.
+func (u *Updater) lastStores() nodedirs.Stores {
+	stores := nodedirs.Stores{}
+	for option, dir := range u.configs.Folders {
+		stores[option] = nodedirs.Under(u.Config().Manager.Home, dir)
+	}
+	return stores
+}
+
+// recordEarlierStart completes the record of a home whose node was last started by a release that recorded no folders.
+// previous is the adopted configuration.
+func (u *Updater) recordEarlierStart(previous configuration) error {
+	if u.configs.Folders != nil {
+		return nil
+	}
+	c := u.Config().Node
+	text, err := os.ReadFile(filepath.Join(c.ConfigDir, "config.ini"))
+	if err != nil {
+		return nil //nolint:nilerr // there was no start, or none that is known
+	}
+	v, _ := u.version(u.configs.Started) // it may have been removed
+	settings := settingsOf(text, slices.Concat(previous.Args, v.Args))
+	unchecked := slices.DeleteFunc(nodeargs.Peers(settings), func(peer string) bool {
+		return slices.Contains(previous.Peers, peer)
+	})
+	return u.configs.update(func(k *configIndex) {
+		k.Folders = u.portable(nodedirs.Of(c.ConfigDir, c.DataDir, settings).Stores())
+		k.UncheckedPeers = unchecked
+	})
+}
+
+// checkFolders refuses a configuration and version that would replace a folder of data by an empty one. The caller holds
+// u.mu, unless nothing is running yet.
+func (u *Updater) checkFolders(c configuration, v version) error {
+	moves := u.lastStores().MovesTo(u.storesOf(c, v))
+	if len(moves) == 0 {
+		return nil
+	}
+	first := moves[0]
+	advice := "stop the service, move the files there, and start it again; to do without them, delete them"
+	for _, other := range moves[1:] {
+		advice += "; likewise for " + other.Option
+	}
+	return &node.ConfigError{
+		Key:  first.Option,
+		Text: fmt.Sprintf("the node would leave its %s in %s, and use the empty %s", first.What, first.From, first.To),
+		Hint: advice,
+	}
+}
+
+// movedAhead lists the data that has already been moved to the folders of next, so that a node with the adopted
+// configuration would not find it.
+func (u *Updater) movedAhead(next configuration, v version) []nodedirs.Move {
+	if _, err := next.lines(v); err != nil || u.configs.Folders == nil {
+		return nil
+	}
+	return u.storesOf(next, v).MovesTo(u.storesOf(u.adopted, v))
+}
+
+// checkAdoptedFolders returns why the node must not start with the adopted configuration and this version: its data
+// is still in the previous folders, or already in those of an edit that is not in effect. The caller holds u.mu, unless
+// nothing is running yet.
+func (u *Updater) checkAdoptedFolders(v version) error {
+	if u.configs.Adopted == "" {
+		return nil
+	}
+	if err := u.checkFolders(u.adopted, v); err != nil {
+		return err
+	}
+	if u.written == nil {
+		return nil
+	}
+	moves := u.movedAhead(*u.written, v)
+	if len(moves) == 0 {
+		return nil
+	}
+	first := moves[0]
+	advice := "restart the service to apply it, or move the files back"
+	if u.problem != "" {
+		advice = u.problem
+	}
+	return &node.ConfigError{
+		Key:  first.Option,
+		Text: fmt.Sprintf("the node would miss its %s: the change to %s is not in effect", first.What, first.From),
+		Hint: advice,
+	}
+}
+
+// holdForFolders keeps the node down while checkAdoptedFolders objects. The caller holds u.mu.
+func (u *Updater) holdForFolders() error {
+	err := u.checkAdoptedFolders(u.starting)
+	if err == nil {
+		return nil
+	}
+	return &node.HeldError{Cause: node.CauseConfig, Text: reason(err), Why: func() string {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		if err := u.checkAdoptedFolders(u.currentVersion()); err != nil {
+			return reason(err)
+		}
+		return ""
+	}}
+}
