@@ -246,3 +246,13 @@ func TestTheSizeOfAMainNetState(t *testing.T) {
 		t.Errorf("got %+v and the error %v, want %+v", got, err, want)
 	}
 }
+
+func TestAPeersHeadIsReadUnderEachOfItsNames(t *testing.T) {
+	for _, field := range []string{"head_num", "fork_head_num", "fork_db_head_num"} {
+		var c Connection
+		err := json.Unmarshal([]byte(`{"last_handshake":{"`+field+`":5000}}`), &c)
+		if err != nil || c.Handshake.HeadNum != 5000 {
+			t.Errorf("%s: got %d, %v, want 5000", field, c.Handshake.HeadNum, err)
+		}
+	}
+}

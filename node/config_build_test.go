@@ -386,3 +386,13 @@ func TestVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestBuildKeepsAnotherListenerOnOurPort(t *testing.T) {
+	want := []string{"203.0.113.5:9876", "10.0.0.5:9876"}
+	s := good()
+	s.Template = "p2p-listen-endpoint = " + want[0] + "\np2p-listen-endpoint = " + want[1] + "\n"
+	s.P2P = want[1]
+	if got := values(t, must[Built](t)(Build(s)).Text, "p2p-listen-endpoint"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node/options"
 )
 
 // p2pEndpoints returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except
-// that our address replaces the endpoint that uses the same port, or else the first endpoint. The endpoint keeps its
-// suffix (`0.0.0.0:9876:600KB/s`) unless ours has one. Transaction-only endpoints are skipped, because other members'
-// nodes need blocks. If no endpoint qualifies, ours is appended. If ours is empty, nothing changes.
+// that our address replaces one endpoint: see endpointToReplace. The endpoint keeps its suffix (`0.0.0.0:9876:600KB/s`)
+// unless ours has one. If no endpoint qualifies, ours is appended. If ours is empty, nothing changes.
 func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sortedUnique(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
@@ -23,18 +23,7 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 		return all, addresses, "", nil
 	}
 	ourHost, ourPort, ourRest := options.SplitEndpoint(ours)
-	match := -1
-	for i, e := range all {
-		if _, port, rest := options.SplitEndpoint(e); !slices.Contains(strings.Split(rest, ":"), "trx") {
-			if port == ourPort {
-				match = i
-				break
-			}
-			if match < 0 {
-				match = i
-			}
-		}
-	}
+	match := endpointToReplace(all, ours)
 	if match < 0 {
 		all = append(all, ours)
 	} else {
@@ -49,6 +38,34 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 		return all, addresses, note, nil
 	}
 	return all, advertisedAddresses(endpoints, all, addresses), note, nil
+}
+
+// endpointToReplace returns the index of the endpoint that names our address, or else of the first with our port, or
+// else of the first; -1 if there is none. Transaction-only endpoints are skipped, because other members' nodes need
+// blocks.
+func endpointToReplace(endpoints []string, ours string) int {
+	_, ourPort, _ := options.SplitEndpoint(ours)
+	sameAddress, samePort, first := -1, -1, -1
+	for i, e := range slices.Backward(endpoints) {
+		_, port, rest := options.SplitEndpoint(e)
+		if slices.Contains(strings.Split(rest, ":"), "trx") {
+			continue
+		}
+		first = i
+		if port == ourPort {
+			samePort = i
+		}
+		if netaddr.Same(e, ours) {
+			sameAddress = i
+		}
+	}
+	switch {
+	case sameAddress >= 0:
+		return sameAddress
+	case samePort >= 0:
+		return samePort
+	}
+	return first
 }
 
 // advertisedAddresses reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as

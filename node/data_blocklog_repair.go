@@ -30,6 +30,11 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		return "deleted an empty blocks.log", os.Remove(l.log())
 	}
 	head, err := readLogHead(l.log())
+	if err == nil && l.beginsAfterStride(head) {
+		if change, err := l.joinFirstBlock(); change != "" || err != nil {
+			return change, err
+		}
+	}
 	if err != nil || head.last == 0 {
 		return "", nil // no block yet, or a log of an unknown format
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -223,5 +224,22 @@ func TestOccupied(t *testing.T) {
 				t.Error("the lock goes with its process")
 			}
 		})
+	}
+}
+
+func TestABackupFindsRetainedBlocksBesideALinkedFolder(t *testing.T) {
+	disk := Layout{Data: t.TempDir()}
+	for _, name := range []string{
+		"blocks/blocks.log", "blocks/blocks.index", "retained/blocks-1-100.log", "retained/blocks-1-100.index",
+	} {
+		put(t, disk, name, []byte("blocks"))
+	}
+	data := t.TempDir()
+	if err := os.Symlink(filepath.Join(disk.Data, "blocks"), filepath.Join(data, "blocks")); err != nil {
+		t.Fatal(err)
+	}
+	all := must[[]DataFile](t)(LayoutOf(data, data, []string{"--blocks-retained-dir=../retained"}).Files())
+	if !slices.ContainsFunc(all, func(f DataFile) bool { return f.Name == "retained/blocks-1-100.log" }) {
+		t.Errorf("got %+v, want the retained blocks among them", all)
 	}
 }

@@ -40,6 +40,16 @@ type lockContent struct {
 	Manager process   `json:"manager"`
 	Since   time.Time `json:"since"`
 	Child   *process  `json:"child,omitempty"`
+	File    string    `json:"file,omitempty"` // the fileID of the lock file itself, which a copy does not share
+}
+
+// fileID returns a file's device and inode, or "".
+func fileID(path string) string {
+	var st unix.Stat_t
+	if err := unix.Stat(path, &st); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%d:%d", st.Dev, st.Ino)
 }
 
 // AcquireLock locks a data directory and creates it if necessary. It returns ErrLocked if another process holds the
@@ -64,8 +74,12 @@ func AcquireLock(dir string) (*Lock, error) {
 		return nil, fmt.Errorf("node: lock %s: %w", path, err)
 	}
 	// The child's entry is reliable only when read under the lock.
+	l.content.File = fileID(path)
 	if content, err := l.read(); err == nil {
-		l.content.Child = content.Child
+		copied := content.File != "" && content.File != l.content.File // its child runs on the original's data
+		if !copied {
+			l.content.Child = content.Child
+		}
 	}
 	l.content.Manager, l.content.Since = processOf(os.Getpid()), time.Now().UTC()
 	if err := l.write(); err != nil {

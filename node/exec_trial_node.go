@@ -157,7 +157,7 @@ func forbiddenInTrial(name string) bool {
 		}
 	}
 	for _, exact := range []string{"state-dir", "snapshots-dir", "finalizers-dir", "plugin", "unix-socket-path", "producer-name", "signature-provider", "snapshot", "terminate-at-block",
-		"delete-all-blocks", "replay-blockchain", "hard-replay-blockchain"} {
+		"delete-all-blocks", "replay-blockchain", "hard-replay-blockchain", "allowed-connection"} {
 		if strings.HasPrefix(exact, name) {
 			return true
 		}

@@ -296,3 +296,10 @@ func TestReadsStateOfANodeos(t *testing.T) {
 		t.Logf("it took %s", time.Since(began))
 	}
 }
+
+func TestATrialDropsAPeerKeyWithItsRestriction(t *testing.T) {
+	got := trialArgs([]string{"--allowed-connection=specified", "--peer-key", "KEY", "--chain-threads=2"})
+	if want := []string{"--chain-threads=2"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
@@ -279,6 +280,9 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	default:
 		return CauseSignal, "", true
 	}
+	if code == 254 { // a node that runs logs exceptions that it survives, such as one for a peer's unlinkable block
+		lines = slices.DeleteFunc(slices.Clone(lines), isRoutineException)
+	}
 	switch {
 	case code == 0:
 		cause = CauseClean
@@ -312,6 +316,16 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		}
 	}
 	return cause, detail, false
+}
+
+// isRoutineException reports whether a line mentions an exception below the level of a warning, or is about a
+// peer's unlinkable block.
+func isRoutineException(line string) bool {
+	l, logged := ParseLogLine(line)
+	if !logged || !strings.Contains(l.Message, "_exception") {
+		return false
+	}
+	return l.Level < slog.LevelWarn || strings.HasPrefix(l.Message, "unlinkable_block_exception")
 }
 
 // finalErrorLine returns lastError or, failing that, the last line if it comes from the loader or a wrapper.

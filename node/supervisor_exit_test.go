@@ -171,3 +171,16 @@ func TestDirtyIsCodeAndMessage(t *testing.T) {
 		t.Error("somebody else's live state is not dirty")
 	}
 }
+
+func TestAPeersUnlinkableBlockIsNotTheCauseOfAnExit(t *testing.T) {
+	const head = " 2026-11-21T00:33:01.270 nodeos    net_plugin.cpp:3780           process_signed_block ] "
+	for _, level := range []string{"info ", "error"} {
+		lines := []string{
+			level + head + "unlinkable_block_exception connection 3: #1234 0123456789abcdef...: Unlinkable block",
+			"error" + head + "10 assert_exception: Assert Exception",
+		}
+		if got, _, _ := classify(254, 0, lines); got != CauseUnknown {
+			t.Errorf("%s: got %s, want %s", level, got, CauseUnknown)
+		}
+	}
+}

@@ -153,7 +153,7 @@ func (s *Supervisor) publishExit(exit Exit) Exit {
 }
 
 func (s *Supervisor) args(p plan) []string {
-	return slices.Concat(nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir), s.program.Args, p.args)
+	return nodeargs.WithManaged(s.cfg.ConfigDir, s.cfg.DataDir, slices.Concat(s.program.Args, p.args))
 }
 
 // prepare chooses the program, writes its configuration and returns the setupDigest.

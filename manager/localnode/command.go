@@ -18,9 +18,8 @@ func (n *Node) Command() string {
 	if p == nil {
 		return ""
 	}
-	words := []string{p.Path}
-	words = append(words, nodeargs.Managed(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir)...)
-	words = append(words, nodeargs.Parse(p.Args).MapValues(maskValue).Args()...)
+	masked := nodeargs.Parse(p.Args).MapValues(maskValue).Args()
+	words := append([]string{p.Path}, nodeargs.WithManaged(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir, masked)...)
 	return strings.Join(words, " ")
 }
 
