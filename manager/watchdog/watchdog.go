@@ -217,9 +217,8 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 		}
 		if err := w.Node.Disconnect(ctx, c.Peer); err != nil {
 			w.Log.Warn("cannot disconnect a silent peer", "peer", c.Peer, logkey.Err, err)
-			continue
 		}
-		peers = append(peers, c.Peer)
+		peers = append(peers, c.Peer) // a request that timed out may have taken effect
 	}
 	w.Log.Warn("the node receives no blocks although the chain is advancing: reconnecting its peers",
 		"for", behind.Round(time.Second), "peers", strings.Join(peers, " "), "try", w.head.tries)

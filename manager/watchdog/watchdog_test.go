@@ -31,6 +31,8 @@ type world struct {
 	done   []string // what the watchdog did
 	fail   error    // of Connect
 	kept   []string // what can be removed
+
+	disconnectErr error // returned although the peer is disconnected
 }
 
 var start = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
@@ -128,7 +130,19 @@ func (w *world) Connect(_ context.Context, addr string) error {
 	return w.did("connect " + addr)
 }
 
-func (w *world) Disconnect(_ context.Context, addr string) error { return w.did("disconnect " + addr) }
+func (w *world) Disconnect(_ context.Context, addr string) error {
+	return errors.Join(w.did("disconnect "+addr), w.disconnectErr)
+}
+
+func TestAPeerIsReconnectedAfterItsDisconnectTimedOut(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "b", "alice")
+	w.disconnectErr = context.DeadlineExceeded
+	w.reconnect(t.Context(), time.Minute)
+	if want := []string{"disconnect peer:9876", "connect peer:9876"}; !slices.Equal(w.done, want) {
+		t.Errorf("got %q, want %q", w.done, want)
+	}
+}
 
 // TestSilentPeers: a standby without blocks connects its peers again after longer and longer pauses, and is restarted once.
 func TestSilentPeers(t *testing.T) {
