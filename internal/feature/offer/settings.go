@@ -70,6 +70,9 @@ func (n nodeSettings) retainedBlocks() uint32 {
 }
 
 func (n nodeSettings) servesChainAPIOutside(managerAPI string) bool {
+	if n.text("unix-socket-path") != "" {
+		return true
+	}
 	for _, s := range n {
 		category, address, _ := strings.Cut(s.Value, ",")
 		if s.Key == "http-category-address" && category == "chain_ro" && address != managerAPI {
