@@ -261,6 +261,8 @@ func TestStartErrors(t *testing.T) {
 		{"unknown option", "", []string{"-e", "--no-such-option"}, 254, "] /src/spring/libraries/appbase/application_base.cpp(248): Throw in function bool appbase::application_base::" +
 			"initialize_impl(int, char**, std::vector<appbase::abstract_plugin*>, std::function<void()>)\nDynamic exception type: boost::wrapexcept<std::runtime_error>\n" +
 			"std::exception::what: Unknown option '--no-such-option' passed as command line argument\n\n"},
+		{"repeated switch", "", []string{"-e", "--enable-stale-production"}, 254,
+			"std::exception::what: option '--enable-stale-production' cannot be specified more than once\n\n"},
 		{"unknown config option", "no-such-option = 1", nil, 254, "std::exception::what: Unknown option 'no-such-option' inside the config file CONFIG/config.ini\n\n"},
 		{"bad value", "net-threads = banana", nil, 254, "Dynamic exception type: boost::wrapexcept<boost::program_options::invalid_option_value>\n" +
 			"std::exception::what: the argument ('banana') for option 'net-threads' is invalid\n\n"},

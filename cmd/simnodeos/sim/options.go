@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/internal/antelope/profile"
+	"roundtable/internal/lib/fsutil"
 	boost "roundtable/node/options"
 )
 
@@ -128,6 +129,14 @@ func valueError(name, value string) *optionError {
 	}
 }
 
+func repeatedError(name string) *optionError {
+	return &optionError{
+		thrown:  "Throw location unknown (consider using BOOST_THROW_EXCEPTION)",
+		dynamic: "boost::program_options::multiple_occurrences",
+		message: fmt.Sprintf("option '--%s' cannot be specified more than once", name),
+	}
+}
+
 type setting struct {
 	name, value string
 	cli         bool
@@ -178,12 +187,15 @@ func parseArgs(args []string) (*options, error) {
 			}
 			value = args[i]
 		}
+		if spec.flag && o.isSet(spec.name) && !strings.HasPrefix(spec.name, "sim-") {
+			return o, repeatedError(spec.name)
+		}
 		o.settings = append(o.settings, setting{spec.name, value, true})
 		switch spec.name {
 		case "config-dir":
-			o.configDir, _ = filepath.Abs(value)
+			o.configDir, _ = filepath.Abs(fsutil.Under("", value))
 		case "data-dir":
-			o.dataDir, _ = filepath.Abs(value)
+			o.dataDir, _ = filepath.Abs(fsutil.Under("", value))
 		}
 	}
 	o.configFile = o.path(o.configDir, o.get("config"))
@@ -344,12 +356,7 @@ func (o *options) profile() profile.Profile {
 	return p
 }
 
-func (o *options) path(dir, name string) string {
-	if filepath.IsAbs(name) {
-		return name
-	}
-	return filepath.Join(dir, name)
-}
+func (o *options) path(dir, name string) string { return fsutil.Under(dir, name) }
 
 // nonDefault returns nodeos' "Non-default options" line, with private keys masked.
 func (o *options) nonDefault() string {
