@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/textlimit"
@@ -77,7 +78,9 @@ func (c *Config) writableByOthers(path string) []*security.OpenError {
 	return slices.DeleteFunc(security.OpenToWriters(path), c.isTolerated)
 }
 
-func (c *Config) isTolerated(o *security.OpenError) bool { return o.Volume && o.Path == c.Manager.Home }
+func (c *Config) isTolerated(o *security.OpenError) bool {
+	return o.Volume && fsutil.SamePath(o.Path, c.Manager.Home)
+}
 
 // checkTemplate rejects a template that is too large, or that contains a private key and is readable by others.
 func (c *Config) checkTemplate(found *problems) {

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"roundtable/internal/lib/urlmask"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/options"
 )
 
 // Config is one manager's configuration. The toml tags are the keys of config.toml, and the change tags are their
-// classes (class.go). After Load or Finish, all defaults are filled in and every path is absolute.
+// classes (class.go). After Load or Finish, all defaults are filled in and every path is absolute, except that
+// node.path may be a bare name, or one that Warnings reports.
 type Config struct {
 	// run as a test cluster: loopback only, no TLS, and every client is an admin
 	Sandbox   bool      `toml:"sandbox" change:"manager"`
@@ -40,12 +42,13 @@ type Config struct {
 	origin  map[string]string
 	environ []string // overrides, kept so that Again can reapply them
 	flags   map[string]string
+	strays  []strayPath
 }
 
 // Manager is this manager's identity and addresses.
 type Manager struct {
 	ID        string `toml:"id" change:"manager"`        // permanent member name
-	Home      string `toml:"home" change:"manager"`      // directory for this manager's files; default: config.toml's directory
+	Home      string `toml:"home" change:"manager"`      // directory for this manager's files, relative to config.toml's directory, which is the default
 	API       string `toml:"api" change:"manager"`       // HTTP API listen host:port
 	Raft      string `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
 	Gossip    string `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
@@ -293,26 +296,15 @@ func Default() *Config {
 }
 
 func (c *Config) fill() {
-	if c.Manager.Home == "" && c.file != "" {
-		c.Manager.Home = filepath.Dir(c.file)
-	}
-	if abs, err := filepath.Abs(c.Manager.Home); err == nil && c.Manager.Home != "" {
-		c.Manager.Home = abs
-	}
+	c.fillHome()
 	if len(c.Cluster.Producers) == 0 {
 		c.Cluster.Producers = slices.Clone(c.Node.Producers)
 	}
 	if len(c.Node.Producers) == 0 {
 		c.Node.Producers = slices.Clone(c.Cluster.Producers)
 	}
-	resolve := func(p *string, defaultPath ...string) {
-		if *p == "" {
-			*p = filepath.Join(defaultPath...)
-		}
-		if *p != "" && !filepath.IsAbs(*p) {
-			*p = filepath.Join(c.Manager.Home, *p)
-		}
-	}
+	c.setPath(&c.Node.Path, userpath.Program(c.Manager.Home, c.Node.Path))
+	resolve := c.resolve
 	resolve(&c.Node.DataDir, "node", "data")
 	resolve(&c.Node.ConfigDir, "node", "config")
 	resolve(&c.Node.ConfigTemplate)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/userpath"
 	"roundtable/textfile"
 )
 
@@ -24,7 +24,7 @@ const maxFileSize = 1 << 20
 // Load reads a config.toml, applies environ (as from os.Environ) and then flags (such as "lease.slots": "6"), fills in
 // the defaults and validates the result. The error lists every problem found; see Problems.
 func Load(file string, environ []string, flags map[string]string) (*Config, error) {
-	if abs, err := filepath.Abs(file); err == nil {
+	if abs, err := userpath.Abs(file); err == nil {
 		file = abs
 	}
 	info, err := os.Stat(file)

@@ -97,7 +97,7 @@ func (c *Config) checkReader(found *problems) {
 		return
 	}
 	c.checkReaderRole(found)
-	c.checkReaderFolder(found)
+	c.checkReaderFolder(found, insideByName)
 	c.checkReaderAccess(found)
 	r := c.Reader
 	c.checkStoreURL(found, "reader.store", r.Store)
@@ -151,13 +151,13 @@ func (c *Config) checkReaderRole(found *problems) {
 }
 
 // checkReaderFolder keeps the reader's folder out of the node's data, which backups copy and restores replace.
-func (c *Config) checkReaderFolder(found *problems) {
+func (c *Config) checkReaderFolder(found *problems, inside func(dir, path string) bool) {
 	dirs := map[string]string{"node.data_dir": c.ReaderDir()}
 	if u, err := url.Parse(c.Reader.Store); err == nil && u.Scheme == "file" && c.set["reader.store"] {
 		dirs["reader.store"] = u.Path
 	}
 	for key, dir := range dirs {
-		if rel, err := filepath.Rel(c.Node.DataDir, dir); err == nil && filepath.IsLocal(rel) {
+		if inside(c.Node.DataDir, dir) {
 			found.add(c, key, "give the node's data a folder of its own",
 				"%s is inside the node's data directory, which a restore replaces", dir)
 		}

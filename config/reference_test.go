@@ -33,7 +33,8 @@ const referenceHead = `# Configuration: config.toml
 - Environment variables named ` + "`ROUNDTABLE_SECTION_KEY`" + ` override the file.
   Write a list as ` + "`a:9060,b:9060`" + `.
 - Unknown keys are errors. All errors are reported together, each with a hint.
-- Paths are relative to the home. Durations are written ` + "`300ms`, `1h30m`, `30d`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
+- Paths are relative to the home; in flags, to the current folder; and in an ` + "`env_file`" + `, to that file's folder.
+- Durations are written ` + "`300ms`, `1h30m`, `30d`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
 - A changed file is validated as a whole. The *change* column says when a change takes effect:
   - ` + "`live`" + `: immediately.
   - ` + "`node`" + `: when the node next starts. A [rollout](../operate.md#change-nodeos-configuration) restarts it.

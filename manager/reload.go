@@ -36,8 +36,9 @@ type reloader struct {
 	onNode            func(now *config.Config)      // likewise
 	raise             func(fsm.RaiseAlarm)
 	log               *slog.Logger
-	lastProblem       string // the last reported problem, or ""
-	missing           string // the last reported missing backup resource, or ""
+	lastProblem       string   // the last reported problem, or ""
+	warnings          []string // those that were logged
+	missing           string   // the last reported missing backup resource, or ""
 }
 
 func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
@@ -133,8 +134,21 @@ func (r *reloader) reload() error {
 		r.onNode(next)
 	}
 	r.reportPending(pending)
+	r.reportWarnings(file)
 	r.reportMissing()
 	return nil
+}
+
+// reportWarnings logs each of the file's warnings once, until it goes away.
+func (r *reloader) reportWarnings(file *config.Config) {
+	var texts []string
+	for _, p := range config.Problems(file.Warnings()) {
+		texts = append(texts, p.Error())
+		if !slices.Contains(r.warnings, p.Error()) {
+			r.log.Warn("a setting may not do what you intend", logkey.Err, p, "hint", p.Hint)
+		}
+	}
+	r.warnings = texts
 }
 
 // reportMissing warns once about each missing resource that backups need. Startup continues, since only backups are

@@ -130,6 +130,9 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 		message, advice := hint.Split(err)
 		warnings = append(warnings, configProblem{key, message, advice})
 	}
+	for _, p := range config.Problems(c.Warnings()) {
+		warnings = append(warnings, configProblem{p.Key, p.Error(), p.Hint})
+	}
 	if err := doctor.CheckBootstrap(c); err != nil {
 		warn("bootstrap", err)
 	}

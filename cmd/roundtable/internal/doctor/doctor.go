@@ -136,6 +136,9 @@ func (e *exam) checkConfig() {
 	var err error
 	if e.cfg, err = Validate(file); err == nil {
 		e.checkFor("config", "").ok("%s is valid", file)
+		for _, p := range config.Problems(e.cfg.Warnings()) {
+			e.checkFor("config", p.Key).warn(p.Hint, "%s", p.Message)
+		}
 	}
 	for _, p := range config.Problems(err) {
 		e.invalidKeys = append(e.invalidKeys, p.Key)

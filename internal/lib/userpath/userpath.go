@@ -1,0 +1,124 @@
+// Package userpath says what a path means that a user wrote: in a flag it is relative to the current folder, and in a
+// file to that file's base, such as the home. fsutil.SamePath compares two paths.
+//
+// Earlier releases found some paths elsewhere. What they found is still used while it exists, so that an upgrade never
+// moves a member to other data or another program.
+package userpath
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"roundtable/internal/lib/fsutil"
+)
+
+// Abs makes a flag's path absolute. Unlike filepath.Abs, it agrees with the shell's programs about ".." in a folder
+// that was entered through a symbolic link.
+func Abs(path string) (string, error) {
+	byName, err := filepath.Abs(path)
+	if err != nil || !strings.Contains(path, "..") {
+		return byName, err
+	}
+	current, err := filepath.Abs(".")
+	if err != nil {
+		return byName, nil //nolint:nilerr // byName did not need the current folder
+	}
+	meant := fsutil.Under(current, path)
+	onlyByName := exists(byName) && !exists(meant)
+	if onlyByName || fsutil.SamePath(byName, meant) {
+		return byName, nil
+	}
+	return meant, nil
+}
+
+// Found is where a path from a file leads.
+type Found struct {
+	Path  string // the one to use
+	Meant string // what the rule gives, if Path is an earlier release's instead; otherwise ""
+}
+
+// InFile resolves a path against base. An empty or absolute path stays as it is.
+func InFile(base, path string) Found {
+	if path == "" || filepath.IsAbs(path) {
+		return Found{Path: path}
+	}
+	meant := fsutil.Under(base, path)
+	byName := filepath.Join(base, path) // differs if ".." leaves a link
+	switch {
+	case fsutil.SamePath(byName, meant):
+		return Found{Path: byName}
+	case exists(byName):
+		return Found{Path: byName, Meant: meant}
+	}
+	return Found{Path: meant}
+}
+
+// InFileOrHere is InFile for a path that earlier releases looked for in the current folder. It stays as it is written
+// if inUse is true of it.
+func InFileOrHere(base, path string, inUse func(path string) bool) Found {
+	if path == "" || filepath.IsAbs(path) {
+		return Found{Path: path}
+	}
+	meant := fsutil.Under(base, path)
+	if inUse(path) && !fsutil.SamePath(path, meant) {
+		return Found{Path: path, Meant: meant}
+	}
+	return Found{Path: meant}
+}
+
+// Program is InFileOrHere for a program. A bare name stays as it is, to be looked up in PATH.
+func Program(base, path string) Found {
+	if !strings.Contains(path, "/") {
+		return Found{Path: path}
+	}
+	return InFileOrHere(base, path, isProgram)
+}
+
+func isProgram(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+}
+
+// Inside returns path relative to dir, and whether it is dir or lies below it. Two absolute paths may reach dir through
+// different links. A link below dir counts as inside, wherever it leads.
+func Inside(dir, path string) (name string, inside bool) {
+	name, inside = below(dir, path)
+	if inside || !filepath.IsAbs(dir) || !filepath.IsAbs(path) {
+		return name, inside
+	}
+	target := fsutil.Resolve(dir)
+	rest := ""
+	for parent := fsutil.Under("", path); parent != "/"; parent = filepath.Dir(parent) {
+		if start, ok := below(target, fsutil.Resolve(parent)); ok {
+			name = filepath.Join(start, rest) // the outermost parent wins, so that no link below dir is followed
+			inside = true
+		}
+		rest = filepath.Join(filepath.Base(parent), rest)
+	}
+	return name, inside
+}
+
+// IsInside is Inside without the name.
+func IsInside(dir, path string) bool {
+	_, inside := Inside(dir, path)
+	return inside
+}
+
+// NamedInside is like IsInside, but follows only the links of dir. It never touches path, so that a manager can ask
+// about a network share that hangs.
+func NamedInside(dir, path string) bool {
+	_, byName := below(dir, path)
+	_, inTarget := below(fsutil.Resolve(dir), path)
+	return byName || inTarget
+}
+
+func below(dir, path string) (string, bool) {
+	name, err := filepath.Rel(dir, path)
+	return name, err == nil && filepath.IsLocal(name)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

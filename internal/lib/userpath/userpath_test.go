@@ -1,0 +1,83 @@
+package userpath
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"roundtable/internal/lib/fsutil"
+	"roundtable/test/files"
+)
+
+// linkedHome returns a folder in which "home" is a link to disk/home.
+func linkedHome(t *testing.T) string {
+	t.Helper()
+	top := fsutil.Resolve(t.TempDir())
+	link(t, files.Mkdir(t, top, "disk", "home"), top+"/home")
+	return top
+}
+
+func link(t *testing.T, target, name string) {
+	t.Helper()
+	if err := os.Symlink(target, name); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAFlagStartsInTheCurrentFolder(t *testing.T) {
+	top := linkedHome(t)
+	files.Write(t, top+"/only-by-name", "")
+	files.Write(t, top+"/both", "")
+	files.Write(t, top+"/disk/both", "")
+	t.Chdir(top + "/home")
+	for path, want := range map[string]string{
+		"keys": "home/keys", ".": "home", "../home": "home", "../new": "disk/new", "../both": "disk/both",
+		"../only-by-name": "only-by-name",
+	} {
+		if got, err := Abs(path); err != nil || got != filepath.Join(top, want) {
+			t.Errorf("%s: got %s and %v, want %s", path, got, err, want)
+		}
+	}
+}
+
+func TestAPathInAFileStartsInItsBase(t *testing.T) {
+	top := linkedHome(t)
+	files.Mkdir(t, top, "in-use")
+	for path, want := range map[string]Found{
+		"":          {},
+		"/etc/keys": {Path: "/etc/keys"},
+		"keys":      {Path: top + "/home/keys"},
+		"../new":    {Path: top + "/disk/new"},
+		"../in-use": {Path: top + "/in-use", Meant: top + "/disk/in-use"},
+	} {
+		if got := InFile(top+"/home", path); got != want {
+			t.Errorf("%q: got %+v, want %+v", path, got, want)
+		}
+	}
+}
+
+func TestInside(t *testing.T) {
+	top := linkedHome(t)
+	link(t, files.Mkdir(t, top, "disk/home/jobs"), top+"/jobs")
+	link(t, files.Mkdir(t, top, "elsewhere"), top+"/disk/home/out")
+	link(t, "jobs", top+"/disk/home/alias")
+	for _, c := range []struct{ dir, path, want string }{
+		{"home", "home/a", "a"},
+		{"home", "disk/home", "."},
+		{"home", "disk/home/a/b", "a/b"},
+		{"disk/home", "home/a", "a"},
+		{"home", "jobs/a", "jobs/a"},
+		{"home", "disk/home/out/a", "out/a"},
+		{"home", "disk/home/alias/a", "alias/a"},
+		{"home", "elsewhere/a", ""},
+		{"home", "disk/home2", ""},
+	} {
+		got, inside := Inside(filepath.Join(top, c.dir), filepath.Join(top, c.path))
+		if !inside {
+			got = ""
+		}
+		if got != c.want {
+			t.Errorf("%s in %s: got %q, want %q", c.path, c.dir, got, c.want)
+		}
+	}
+}
