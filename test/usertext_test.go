@@ -1,0 +1,52 @@
+package test
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+// strictParser matches the calls that fail on a byte order mark or a trailing space.
+var strictParser = regexp.MustCompile(`pem\.Decode\(|AppendCertsFromPEM\(|X509KeyPair\(|age\.ParseIdentities\(|` +
+	`toml\.NewDecoder\(|textlimit\.Read(File|All)\(`)
+
+// readsRaw lists the files that need no decoding, with the reason.
+var readsRaw = map[string]string{
+	"attach/guard.go":                       "the guard file is ours",
+	"attach/keys.go":                        "gate.ParseKeys decodes",
+	"attach/record.go":                      "the record is ours",
+	"attach/untrusted.go":                   "the guard file and the drop-in are ours",
+	"backup/store/transport.go":             "it does not decode a CA bundle yet",
+	"cmd/roundtable/internal/setup/copy.go": "it copies bytes",
+	"internal/feature/alert/alert.go":       "the file is built in",
+	"kube/pod.go":                           "the kubelet writes the files",
+	"manager/reach.go":                      "security.LoadCA decodes",
+	"security/request.go":                   "a request comes from a program",
+	"watch/watch.go":                        "it detects any change",
+}
+
+// notForUsers are the folders whose programs read no file of a user, or only through package config.
+var notForUsers = []string{"test", "drill", "docs", "cmd/simnodeos", "manager/nodebackup", "textfile",
+	"internal/lib/textlimit", "internal/lib/usertext"}
+
+func TestFilesOfUsersAreDecoded(t *testing.T) {
+	for _, s := range sources(t) {
+		exempt := slices.ContainsFunc(notForUsers, func(folder string) bool { return within(s.dir, folder) })
+		if s.isTest || exempt || readsRaw[s.file] != "" {
+			continue
+		}
+		text := files.Read(t, filepath.Join("..", s.file))
+		if strings.Contains(text, "tls.LoadX509KeyPair(") {
+			t.Errorf("%s: got tls.LoadX509KeyPair, want usertext.Read and tls.X509KeyPair", s.file)
+		}
+		decodes := slices.Contains(s.imports, module+"/textfile") ||
+			slices.Contains(s.imports, module+"/internal/lib/usertext")
+		if call := strictParser.FindString(text); call != "" && !decodes {
+			t.Errorf("%s: got %s...) on raw bytes, want package usertext or textfile, or a reason in readsRaw", s.file, call)
+		}
+	}
+}
