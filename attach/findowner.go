@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/running"
 )
 
@@ -72,23 +73,46 @@ func (s *System) isWrapper(pid int) bool {
 // relativePath matches a word of a command line that may be a relative path, with its leading space.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
+// changeOfFolder matches a command that changes the folder. It captures that folder if it is a plain relative path.
+var changeOfFolder = regexp.MustCompile(`(?:^|[\s;&|({'"])(?:cd|pushd|env\s+-C|--chdir)` +
+	`(?:[\s=]+([\w.][\w.+@/-]*)|[\s=;&]|$)`)
+
 // withAbsolutePaths makes the relative paths in a command line absolute. The operator means them relative to the
-// current directory, but the command will run in the node's directory.
+// current directory, but the command will run in the node's directory. Paths after a cd are relative to its folder, and
+// stay as they are.
 func withAbsolutePaths(line string) string {
-	previous := ""
+	change := changeOfFolder.FindStringSubmatchIndex(line)
+	if change == nil {
+		return withAbsoluteWords(line)
+	}
+	before := withAbsoluteWords(line[:change[0]])
+	from, to := change[2], change[3]
+	if from < 0 {
+		return before + line[change[0]:]
+	}
+	return before + line[change[0]:from] + absoluteWord(line[from:to]) + line[to:]
+}
+
+func withAbsoluteWords(line string) string {
 	return relativePath.ReplaceAllStringFunc(line, func(match string) string {
 		word := strings.TrimSpace(match)
-		isPath := strings.Contains(word, "/") || strings.HasSuffix(word, ".sh") || previous == "cd"
-		previous = word
-		absolute, err := filepath.Abs(word)
-		if _, statErr := os.Stat(word); !isPath || err != nil || statErr != nil {
+		if !strings.Contains(word, "/") && !strings.HasSuffix(word, ".sh") {
 			return match
 		}
-		if strings.ContainsFunc(absolute, func(r rune) bool { return strings.ContainsRune(" \t\n'\"\\$`&;|<>()*?[#", r) }) {
-			absolute = shellQuoted(absolute)
-		}
-		return strings.TrimSuffix(match, word) + absolute
+		return strings.TrimSuffix(match, word) + absoluteWord(word)
 	})
+}
+
+// absoluteWord returns a path's absolute form for the shell, or the word itself if there is no such file.
+func absoluteWord(word string) string {
+	absolute, err := userpath.Abs(word)
+	if _, statErr := os.Stat(word); err != nil || statErr != nil {
+		return word
+	}
+	if strings.ContainsAny(absolute, " \t\n'\"\\$`&;|<>()*?[#") {
+		return shellQuoted(absolute)
+	}
+	return absolute
 }
 
 // owner uses a node's control group to determine what started it.

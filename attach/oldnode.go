@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/running"
@@ -60,10 +61,10 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 // That happens with scripts that depend on their working directory or environment. Such a node may still sign.
 func (r *Record) isStray(n *running.Node) bool {
 	const precision = 2 * time.Second // of a process's start time
-	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
+	if n.Managed || fsutil.SamePath(n.DataDir, r.Data) || n.Started.Before(r.Launched.Add(-precision)) {
 		return false
 	}
-	return n.ConfigFile == r.Config && r.Config != "" ||
+	return fsutil.SamePath(n.ConfigFile, r.Config) ||
 		overlap(n.All("producer-name"), r.Accounts) && overlap(signingKeys(n.Settings), r.Keys) && !startsPaused(n.Settings)
 }
 

@@ -151,10 +151,16 @@ func TestRelativeCommands(t *testing.T) {
 	t.Chdir(dir)
 	must(t, os.Mkdir("bp", 0o700), os.WriteFile("start.sh", nil, 0o600))
 	for line, want := range map[string]string{
-		"./start.sh":                "DIR/start.sh",
-		"runuser -u bp sh start.sh": "runuser -u bp sh DIR/start.sh",
-		"cd bp && ./run.sh":         "cd DIR/bp && ./run.sh",
-		"supervisorctl start bp":    "supervisorctl start bp",
+		"./start.sh":                    "DIR/start.sh",
+		"runuser -u bp sh start.sh":     "runuser -u bp sh DIR/start.sh",
+		"cd bp && ./run.sh":             "cd DIR/bp && ./run.sh",
+		"cd /opt/testnet && ./start.sh": "cd /opt/testnet && ./start.sh",
+		"cd bp; sh start.sh":            "cd DIR/bp; sh start.sh",
+		"./start.sh;cd ~ && ./start.sh": "DIR/start.sh;cd ~ && ./start.sh",
+		"sh -c 'cd /opt && ./start.sh'": "sh -c 'cd /opt && ./start.sh'",
+		"env -C /opt ./start.sh":        "env -C /opt ./start.sh",
+		"env --chdir=bp ./start.sh":     "env --chdir=DIR/bp ./start.sh",
+		"supervisorctl start bp":        "supervisorctl start bp",
 	} {
 		if got := strings.ReplaceAll(withAbsolutePaths(line), dir, "DIR"); got != want {
 			t.Errorf("%s became %s", line, got)

@@ -3,8 +3,8 @@ package attach
 import (
 	"fmt"
 
-	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 )
 
 // checkUnitIsFree fails if the systemd unit for home belongs to another home, which may have claimed it since
@@ -12,7 +12,7 @@ import (
 func (s *System) checkUnitIsFree(home string) error {
 	name := instance.Of(home)
 	other := name.ConfiguredHome(s.Etc)
-	if nodedirs.Resolve(other) == nodedirs.Resolve(home) || !instance.InUse(other) {
+	if fsutil.SamePath(other, home) || !instance.InUse(other) {
 		return nil
 	}
 	return &Problem{

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 )
 
@@ -56,7 +56,7 @@ func (p *Plan) checkGate(ctx context.Context) error {
 // checkProgram finds nodeos on this host, and checks that it is the version that wrote the state.
 func (p *Plan) checkProgram(ctx context.Context) error {
 	if found, err := exec.LookPath(p.Program); err == nil { // the service has a different PATH and working directory
-		if p.Program, err = filepath.Abs(found); err != nil {
+		if p.Program, err = userpath.Abs(found); err != nil {
 			return err
 		}
 	}

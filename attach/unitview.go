@@ -8,6 +8,7 @@ import (
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 )
 
 // Unit holds the properties of a manager's installed unit, as printed by systemctl show.
@@ -27,7 +28,7 @@ func ParseUnit(shown string) Unit {
 func (u Unit) Runs(home string) bool {
 	words := strings.Fields(strings.ReplaceAll(u["ExecStart"], "--home=", "--home "))
 	i := slices.Index(words, "--home")
-	return i >= 0 && i+1 < len(words) && nodedirs.Resolve(words[i+1]) == nodedirs.Resolve(home)
+	return i >= 0 && i+1 < len(words) && fsutil.SamePath(words[i+1], home)
 }
 
 // User returns the name or number of the service's user.
