@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/spec"
 )
@@ -71,7 +72,7 @@ func scriptsOf(job spec.Job, dir string) []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(job.Command.Run, job.Command.Remove), func(arg string) bool {
-		return !isUnder(arg, dir) || isUnder(arg, job.Command.Write...)
+		return !userpath.NamedInside(dir, arg) || isUnder(arg, job.Command.Write...)
 	})
 }
 

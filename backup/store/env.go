@@ -64,6 +64,7 @@ func ReadEnv(path string) ([]string, error) {
 	if err != nil {
 		return nil, problem(BadEnv, err, "%s, line %d", path, line)
 	}
+	resolveFiles(env, path)
 	return env, nil
 }
 

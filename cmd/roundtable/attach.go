@@ -18,6 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/userpath"
 	"roundtable/security"
 )
 
@@ -77,7 +78,7 @@ it, run "roundtable detach".`,
 }
 
 func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Options, dry, sharedUser bool) error {
-	home, err := filepath.Abs(l.Home)
+	home, err := userpath.Abs(l.Home)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +13,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 )
 
 // restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.
@@ -49,7 +49,7 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		return exit.Usagef("add --member ID: the node that gets the snapshot", "specify the member to restore")
 	}
 	if onHost && req.Snapshot != "" && !source.IsURL(req.Snapshot) {
-		if req.Snapshot, err = filepath.Abs(req.Snapshot); err != nil {
+		if req.Snapshot, err = userpath.Abs(req.Snapshot); err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 )
 
 // clusterRow is one line of roundtable clusters.
@@ -71,7 +72,8 @@ func listClusters(m machine) ([]*clusterRow, error) {
 	}
 	for _, name := range contexts.Names() {
 		p := contexts.Contexts[name]
-		if i := slices.IndexFunc(installed, func(i instance.Installed) bool { return i.Home == p.Home }); i >= 0 {
+		isItsHome := func(i instance.Installed) bool { return fsutil.SamePath(i.Home, p.Home) }
+		if i := slices.IndexFunc(installed, isItsHome); i >= 0 {
 			rows[i].Context = name
 		} else {
 			rows = append(rows, &clusterRow{Context: name, profile: p})

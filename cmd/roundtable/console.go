@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/textlimit"
 )
 
@@ -123,7 +124,8 @@ func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 
 func homeOf(cmd *cobra.Command) string {
 	m := machineOf(cmd)
-	return cmp.Or(stringFlag(cmd, "home"), m.getenv("ROUNDTABLE_HOME"), filepath.Dir(m.socket))
+	home := cmp.Or(stringFlag(cmd, "home"), m.getenv("ROUNDTABLE_HOME"), filepath.Dir(m.socket))
+	return instance.ServiceHome(m.root, home)
 }
 
 func loadConfig(home string) (*config.Config, error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/lib/userpath"
 )
 
 // contextView is a context without its token.
@@ -245,7 +245,7 @@ func newContext(name string, p target.Profile, stdin io.Reader) (_ target.Profil
 		if *path == "" {
 			continue
 		}
-		if *path, err = filepath.Abs(*path); err != nil {
+		if *path, err = userpath.Abs(*path); err != nil {
 			return p, err
 		}
 	}

@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 	"errors"
-	"path/filepath"
 
 	"roundtable/attach"
+	"roundtable/internal/lib/userpath"
 )
 
 // checkOldProgram checks the nodeos binary that detach restores. The check is skipped when resuming an interrupted run,
@@ -17,7 +17,7 @@ func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, 
 		return nil
 	case o.nodeos != "":
 		r.Image = ""
-		if r.Program, err = filepath.Abs(o.nodeos); err != nil {
+		if r.Program, err = userpath.Abs(o.nodeos); err != nil {
 			return err
 		}
 	case r.Program == "" && r.Owner.Container != "":

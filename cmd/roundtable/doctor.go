@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/internal/feature/deletion"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 	"roundtable/node/running"
 )
@@ -81,7 +81,7 @@ not be made. The "deletion" check, which tests whether a bucket frees space, nev
 // variables.
 func doctorOptions(ctx context.Context, con *console, home string) (o doctor.Options, err error) {
 	o = doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
-	if o.Home, err = filepath.Abs(home); err != nil {
+	if o.Home, err = userpath.Abs(home); err != nil {
 		return o, err
 	}
 	o.Environment = con.environment.WithRunning(ctx, o.Host, o.Home)

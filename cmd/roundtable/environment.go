@@ -3,19 +3,19 @@ package main
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/userpath"
 )
 
 // loadServiceEnvironment loads the environment of a home's service into this process, so that the command uses the same
 // configuration, credentials and proxy as the service. When running as root, call it before switching to the home's
 // owner.
 func (m machine) loadServiceEnvironment(home string) doctor.Environment {
-	home, err := filepath.Abs(home)
+	home, err := userpath.Abs(home)
 	if err != nil {
 		return doctor.Environment{Err: err}
 	}

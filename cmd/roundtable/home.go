@@ -14,6 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/transfer"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/userpath"
 )
 
 func homeCommand() *cobra.Command {
@@ -74,7 +75,7 @@ func prepareInput(con *console, home, path string) (setup.Input, error) {
 	case "-":
 		return func() (io.ReadCloser, error) { return io.NopCloser(con.stdin), nil }, nil
 	}
-	path, err := filepath.Abs(path)
+	path, err := userpath.Abs(path)
 	if err != nil || inHome(home, path) {
 		return func() (io.ReadCloser, error) { return os.Open(path) }, err
 	}
@@ -98,7 +99,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 		if err != nil {
 			return err
 		}
-		dir, err := filepath.Abs(args[0])
+		dir, err := userpath.Abs(args[0])
 		if err != nil {
 			return err
 		}
@@ -111,7 +112,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 
 // serviceOf returns the instance whose systemd unit runs a home. It fails unless this process can manage that unit.
 func serviceOf(home string) (instance.Name, error) {
-	home, err := filepath.Abs(home)
+	home, err := userpath.Abs(home)
 	name := instance.Of(home)
 	_, systemdErr := os.Stat("/run/systemd/system")
 	_, homeErr := os.Stat(home)

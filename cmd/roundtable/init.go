@@ -60,6 +60,7 @@ creates the files as the home's owner.`,
 			if start && l.Home == "" {
 				l.Home = instance.Default.Home()
 			}
+			l.Home = instance.ServiceHome(machineOf(cmd).root, l.Home)
 			if err := assignInstancePorts(cmd, &l); err != nil {
 				return err
 			}

@@ -54,6 +54,9 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if o.Join == "" {
 		o.ID = cmp.Or(o.ID, "m1")
 	}
+	if err := o.ResolveNodeos(); err != nil {
+		return err
+	}
 	if path, err := exec.LookPath(o.Nodeos); err == nil { // the service has a different PATH
 		o.Nodeos = path
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/userpath"
 )
 
 func instanceCommand() *cobra.Command {
@@ -82,7 +82,7 @@ func addInstance(ctx context.Context, name instance.Name) error {
 // assignInstancePorts finds the host's other instances, and picks free ports for a named instance, except for ports set
 // by flags. It ignores a home without a systemd unit, since such a home may be meant for another host.
 func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
-	home, err := filepath.Abs(o.Home)
+	home, err := userpath.Abs(o.Home)
 	name := instance.Of(home)
 	if err != nil || o.Home == "" || home != name.Home() {
 		return err

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
 )
 
@@ -25,7 +25,7 @@ func enterHome(home string) (string, error) {
 	if owner, ok := ownerOf(home); !ok || owner == 0 || os.Geteuid() != 0 {
 		return home, nil
 	}
-	home, err := filepath.Abs(home)
+	home, err := userpath.Abs(home)
 	if err != nil {
 		return "", err
 	}
@@ -60,7 +60,7 @@ func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 		return nil
 	}
 	for _, name := range names {
-		path, err := filepath.Abs(stringFlag(cmd, name))
+		path, err := userpath.Abs(stringFlag(cmd, name))
 		if err := errors.Join(err, cmd.Flags().Set(name, path)); err != nil {
 			return err
 		}

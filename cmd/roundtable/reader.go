@@ -20,6 +20,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 	"roundtable/node/reader"
 	"roundtable/security"
@@ -227,7 +228,7 @@ func isURL(location string) bool { return strings.Contains(location, "://") }
 // storeAccess returns a store's URL and credentials. location may be a URL or a folder.
 func storeAccess(location, envFile string) (storeURL string, env []string, err error) {
 	if storeURL = location; !isURL(location) {
-		path, err := filepath.Abs(location)
+		path, err := userpath.Abs(location)
 		if err != nil {
 			return "", nil, err
 		}

@@ -22,6 +22,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
 	"roundtable/node/running"
 	"roundtable/observe"
@@ -137,7 +139,7 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 		if f.address, err = nodeAddress(o.node); err != nil {
 			return f, err
 		}
-		all = slices.DeleteFunc(all, func(n running.Node) bool { return n.HTTP() != f.address })
+		all = slices.DeleteFunc(all, func(n running.Node) bool { return !sameEndpoint(n.HTTP(), f.address) })
 	}
 	unmanaged := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed })
 	if len(unmanaged) > 0 {
@@ -294,4 +296,14 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 	srv := &http.Server{Handler: mux, ReadTimeout: readTimeout, WriteTimeout: 15 * time.Second, IdleTimeout: time.Minute}
 	go func() { _ = srv.Serve(l) }()
 	return func() { _ = srv.Close() }, nil
+}
+
+// sameEndpoint reports whether two addresses of nodeos' API, each a host:port or a unix:// URL, name the same one.
+func sameEndpoint(a, b string) bool {
+	first, firstIsSocket := strings.CutPrefix(a, "unix://")
+	second, secondIsSocket := strings.CutPrefix(b, "unix://")
+	if firstIsSocket || secondIsSocket {
+		return firstIsSocket && secondIsSocket && fsutil.SamePath(first, second)
+	}
+	return netaddr.Same(a, b)
 }

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -73,7 +74,7 @@ func (u *Updater) rescueGeneratedKey() {
 func (u *Updater) ownTemplate() (string, bool) {
 	file, _ := u.Config().Template()
 	info, err := os.Lstat(file)
-	return file, err == nil && info.Mode().IsRegular() && filepath.Dir(file) == filepath.Clean(u.Config().Manager.Home)
+	return file, err == nil && info.Mode().IsRegular() && fsutil.SamePath(filepath.Dir(file), u.Config().Manager.Home)
 }
 
 // checkRemovedKeys rejects a configuration that would remove a registered key from the node. The caller holds u.mu.

@@ -25,6 +25,7 @@ var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
 // Environment returns the NAME=value pairs from the environment file of a home's service, or none if no service uses
 // that home. root is the file system's root.
 func Environment(root, home string) ([]string, error) {
+	home = ServiceHome(root, home)
 	name := Of(filepath.Join("/", strings.TrimPrefix(home, root)))
 	if filepath.Join(root, name.ConfiguredHome(filepath.Join(root, "etc"))) != home {
 		return nil, nil

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 func TestParseEnvironment(t *testing.T) {
@@ -38,5 +40,24 @@ func TestEnvironmentIsThatOfTheHomesService(t *testing.T) {
 		if got, err := Environment(root, filepath.Join(root, home)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, %v; want %q", home, got, err, want)
 		}
+	}
+}
+
+func TestAHomeIsKnownByAnyOfItsPaths(t *testing.T) {
+	root := t.TempDir()
+	disk := files.Mkdir(t, root, "disk")
+	home := filepath.Join(files.Mkdir(t, root, HomesDir), "test")
+	if err := os.Symlink(disk, home); err != nil {
+		t.Fatal(err)
+	}
+	files.Write(t, filepath.Join(root, Name("test").EnvironmentFile()), "OF=test")
+	t.Chdir(disk)
+	for path, want := range map[string]string{home: home, home + "/": home, disk: home, ".": home, root: root, "": ""} {
+		if got := ServiceHome(root, path); got != want {
+			t.Errorf("%q: got %s, want %s", path, got, want)
+		}
+	}
+	if got, err := Environment(root, disk); err != nil || !slices.Equal(got, []string{"OF=test"}) {
+		t.Errorf("got %q and %v, want the environment of the instance", got, err)
 	}
 }

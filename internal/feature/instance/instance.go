@@ -104,17 +104,26 @@ type Installed struct {
 	Home string
 }
 
-// List returns the instances of the file system at root, the default one first.
-func List(root string) ([]Installed, error) {
+// listNames returns Default, even with an error, and the names that have a folder in HomesDir.
+func listNames(root string) ([]Name, error) {
+	names := []Name{Default}
 	entries, err := os.ReadDir(filepath.Join(root, HomesDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the instances: %w", err)
+		return names, fmt.Errorf("list the instances: %w", err)
 	}
-	names := []Name{Default}
 	for _, e := range entries {
 		if name := Of(filepath.Join(HomesDir, e.Name())); name != Default {
 			names = append(names, name)
 		}
+	}
+	return names, nil
+}
+
+// List returns the instances of the file system at root, the default one first.
+func List(root string) ([]Installed, error) {
+	names, err := listNames(root)
+	if err != nil {
+		return nil, err
 	}
 	var all []Installed
 	for _, name := range names {

@@ -9,6 +9,7 @@ import (
 	"roundtable/config"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/command"
@@ -38,7 +39,8 @@ func secretsOf(c *config.Config) []string {
 	}
 	settings := nodeargs.Parse(c.Node.Args).Settings()
 	keyFile := filepath.Join(c.Manager.Home, finalizerkey.File)
-	for _, file := range []string{c.Node.ConfigTemplate, keyFile, nodeConfigFile(c)} {
+	template, _ := c.Template()
+	for _, file := range []string{template, keyFile, nodeConfigFile(c)} {
 		text, _ := secrets.ReadFile(file) // the file may not exist
 		for line := range strings.Lines(text) {
 			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
@@ -50,16 +52,23 @@ func secretsOf(c *config.Config) []string {
 			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
 		}
 	}
-	values, names := append(values, secretsOfJobs(c.Jobs.Dir)...), publishedNames(c)
+	values = append(values, secretsOfJobs(c.Jobs.Dir)...)
+	names := publishedNames(c, settings)
 	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
 }
 
 // publishedNames returns the names that a member shows to others. They are never secret, wherever else they occur.
-func publishedNames(c *config.Config) []string {
+func publishedNames(c *config.Config, settings []nodeargs.Setting) []string {
 	names := slices.Concat([]string{c.Manager.ID, c.Cluster.Name, c.Node.ConfigMapKey}, c.Cluster.Producers, c.Hosts(),
 		c.Backup.RepositoryNames())
-	for _, address := range slices.Concat(c.Manager.Join, c.Node.Peers) {
-		host, _, _ := strings.Cut(address, ":")
+	addresses := slices.Concat(c.Manager.Join, c.Node.Peers)
+	for _, s := range settings {
+		if s.Key == "p2p-peer-address" {
+			addresses = append(addresses, s.Value)
+		}
+	}
+	for _, address := range addresses {
+		host, _, _ := netaddr.Split(address)
 		names = append(names, host, address)
 	}
 	for _, address := range secrets.Tagged(c, "url") {

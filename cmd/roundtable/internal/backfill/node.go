@@ -25,6 +25,7 @@ import (
 	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 )
 
@@ -141,7 +142,7 @@ func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 			return "", hint.With(fmt.Errorf("the range's snapshot or genesis: %w", err),
 				"run this where the plan's files are, or create the plan with URLs")
 		}
-		return filepath.Abs(source)
+		return userpath.Abs(source)
 	}
 	from, err := url.Parse(source)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/reader"
 )
 
@@ -52,7 +53,7 @@ func (j Job) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	dir, err := filepath.Abs(filepath.Join(j.WorkDir, fmt.Sprintf("range-%d-%d", j.First, j.Last)))
+	dir, err := userpath.Abs(filepath.Join(j.WorkDir, fmt.Sprintf("range-%d-%d", j.First, j.Last)))
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}

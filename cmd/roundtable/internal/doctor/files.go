@@ -18,6 +18,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 )
 
 // dirsToWrite returns the folders that the manager and its node write to. Some may not exist.
@@ -153,4 +154,4 @@ func (e *exam) accessFix(who string, denied []string) string {
 	return fmt.Sprintf("mkdir -p %s && chown -R %s: %[1]s", list, who)
 }
 
-func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+func within(path, dir string) bool { return userpath.IsInside(dir, path) }

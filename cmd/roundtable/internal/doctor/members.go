@@ -15,6 +15,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/config"
+	"roundtable/internal/lib/netaddr"
 )
 
 // roundTripSamples is the number of connection attempts per port; the fastest counts.
@@ -75,7 +76,7 @@ func (e *exam) peers() (all []peer) {
 	for _, address := range e.cfg.Manager.Join {
 		gossip, host := &probe{use: "gossip", address: address}, hostOf(address)
 		switch i, ok := known[host]; {
-		case address == e.cfg.GossipAddr() || host == "":
+		case netaddr.Same(address, e.cfg.GossipAddr()) || host == "":
 		case ok && i >= 0 && host != own:
 			all[i].ports = append(all[i].ports, gossip)
 		case len(known) > 0 && e.running: // gossip has found the members, so manager.join no longer matters

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"roundtable/config"
-	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/manager/nodeupdate"
 )
 
 // Neighbor is another instance on this host, running or not.
@@ -18,6 +20,8 @@ type Neighbor struct {
 	Name   instance.Name
 	UID    int            // the home's owner
 	Config *config.Config // nil if unreadable; reading usually requires root
+
+	folders []string // see chainFolders
 }
 
 // Find returns the instances installed under root, except the one in home.
@@ -28,7 +32,7 @@ func Find(root, home string) ([]Neighbor, error) {
 	}
 	var all []Neighbor
 	for _, other := range installed {
-		if nodedirs.Resolve(other.Home) == nodedirs.Resolve(home) {
+		if fsutil.SamePath(other.Home, home) {
 			continue
 		}
 		n := Neighbor{Name: other.Name, UID: -1}
@@ -36,6 +40,9 @@ func Find(root, home string) ([]Neighbor, error) {
 			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
 		}
 		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), nil, nil) // invalid configs have ports too
+		if n.Config != nil {
+			n.folders = chainFolders(n.Config)
+		}
 		all = append(all, n)
 	}
 	return all, nil
@@ -56,9 +63,37 @@ func (n Neighbor) Conflicts(c *config.Config) (all []error) {
 				"give each instance its own ports"))
 		}
 	}
-	if c.HasNode() && n.Config.HasNode() && nodedirs.Resolve(c.Node.DataDir) == nodedirs.Resolve(n.Config.Node.DataDir) {
-		all = append(all, hint.With(fmt.Errorf("node.data_dir: %s also holds the data of %s", c.Node.DataDir, n.Name.Unit()),
-			"give each instance its own data folder"))
+	if err := n.sharedFolder(c); err != nil {
+		all = append(all, hint.With(err, "give each instance its own data folder"))
 	}
 	return all
+}
+
+// sharedFolder returns an error for the first folder of chain data that both c and the neighbor use.
+func (n Neighbor) sharedFolder(c *config.Config) error {
+	if !c.HasNode() || !n.Config.HasNode() {
+		return nil
+	}
+	if fsutil.SamePath(c.Node.DataDir, n.Config.Node.DataDir) {
+		return fmt.Errorf("node.data_dir: %s also holds the data of %s", c.Node.DataDir, n.Name.Unit())
+	}
+	for _, dir := range chainFolders(c) {
+		if slices.ContainsFunc(n.folders, func(other string) bool { return fsutil.SamePath(dir, other) }) {
+			return fmt.Errorf("%s also holds the data of %s", dir, n.Name.Unit())
+		}
+	}
+	return nil
+}
+
+// chainFolders returns the folders that a member's node cannot share, wherever its options put them.
+func chainFolders(c *config.Config) []string {
+	if !c.HasNode() {
+		return nil
+	}
+	start, err := nodeupdate.PreviewStart(c)
+	if err != nil {
+		return nil // that member's doctor reports it
+	}
+	l := start.Layout()
+	return []string{l.Blocks, l.State, l.Finalizers}
 }

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node/options"
 )
 
@@ -41,14 +42,11 @@ func Listeners(c *config.Config) []Listener {
 
 // listensOn returns the key of the neighbor's setting that conflicts with an address.
 func (n Neighbor) listensOn(address string) (key string, taken bool) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || n.Config == nil {
+	if _, _, err := net.SplitHostPort(address); err != nil || n.Config == nil {
 		return "", false
 	}
-	isWildcard := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 	for _, l := range Listeners(n.Config) {
-		otherHost, otherPort, _ := net.SplitHostPort(l.Address)
-		if port == otherPort && (host == otherHost || isWildcard(host) || isWildcard(otherHost)) {
+		if netaddr.Names(nil).Collide(address, l.Address) {
 			return l.Key, true
 		}
 	}

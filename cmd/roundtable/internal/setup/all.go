@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/node/k1"
@@ -24,7 +25,7 @@ import (
 
 // createAll creates the homes of all members. Complete homes are left unchanged.
 func createAll(host Host, opts Options) error {
-	dir, err := filepath.Abs(opts.Dir)
+	dir, err := userpath.Abs(opts.Dir)
 	if err != nil {
 		return err
 	}

@@ -17,9 +17,9 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 )
 
@@ -178,7 +178,7 @@ func dataDir(home string, c *config.Config) string {
 	if c != nil {
 		dir = cmp.Or(c.Node.DataDir, dir)
 	}
-	return nodedirs.Under(home, dir)
+	return userpath.InFile(home, dir).Path
 }
 
 // snapshotFingerprint identifies the snapshot that the node will start from; "" if there is none.

@@ -10,14 +10,16 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
 	"roundtable/security"
 )
 
 // Found creates the home of the founder, the cluster's first member.
 func Found(host Host, opts Options) error {
-	home, err := filepath.Abs(opts.Home)
+	home, err := userpath.Abs(opts.Home)
 	if err != nil {
 		return err
 	}
@@ -148,7 +150,7 @@ func printNextSteps(host Host, m homeSpec) {
 	if name != instance.Default {
 		host.printf("  Open this instance's ports to the other members: %s", m.Ports())
 	}
-	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == name.Home() {
+	if _, err := os.Stat("/run/systemd/system"); err == nil && fsutil.SamePath(m.home, name.Home()) {
 		host.printf("  Start it: systemctl enable --now %s", name.Service())
 		return
 	}

@@ -16,8 +16,10 @@ import (
 	"roundtable/config"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/textfile"
@@ -139,7 +141,7 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 		return next, nil
 	}
 	// If the template was edited in place, the key remains only in the node's config.ini, if any.
-	running, _ := os.ReadFile(filepath.Join(home, "node", "config", "config.ini"))
+	running, _ := os.ReadFile(filepath.Join(configDir(home), "config.ini"))
 	lines := finalizerkey.Dropped(home, old+"\n"+string(running), next)
 	kept, err := finalizerkey.AddTo(finalizerkey.Append(next, lines), home)
 	if err != nil {
@@ -155,6 +157,15 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 	return finalizerkey.Append(next, lines), nil
 }
 
+// configDir returns the folder of the node's config.ini.
+func configDir(home string) string {
+	dir := filepath.Join("node", "config")
+	if c, err := readConfig(home); err == nil { // a new home has no config.toml
+		dir = cmp.Or(c.Node.ConfigDir, dir)
+	}
+	return userpath.InFile(home, dir).Path
+}
+
 // canVote reports whether a home's node can use a finalizer key. On a rerun, opts may be empty.
 func canVote(ctx context.Context, opts Options) bool {
 	signs, nodeos := opts.Signs(), opts.Nodeos
@@ -163,7 +174,8 @@ func canVote(ctx context.Context, opts Options) bool {
 		if err != nil {
 			return false // doctor reports it
 		}
-		signs, nodeos = c.MaySign() && usesOwnTemplate(opts.Home, c), c.Node.Path
+		signs = c.MaySign() && usesOwnTemplate(opts.Home, c)
+		nodeos = userpath.Program(opts.Home, c.Node.Path).Path
 	}
 	return signs && !node.IsLeap5(ctx, node.Program{Path: nodeos})
 }
@@ -206,5 +218,5 @@ func readConfig(home string) (*config.Config, error) {
 }
 
 func usesOwnTemplate(home string, c *config.Config) bool {
-	return c.Node.ConfigTemplate == TemplateFile || c.Node.ConfigTemplate == filepath.Join(home, TemplateFile)
+	return fsutil.SamePath(userpath.InFile(home, c.Node.ConfigTemplate).Path, filepath.Join(home, TemplateFile))
 }

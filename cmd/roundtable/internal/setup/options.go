@@ -11,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/gate"
 	"roundtable/security"
 )
@@ -103,6 +104,9 @@ func (opts *Options) Check() error {
 	if opts.DemoChain && !opts.NodeosGiven {
 		opts.Nodeos = "simnodeos"
 	}
+	if err := opts.ResolveNodeos(); err != nil {
+		return err
+	}
 	if opts.Dir == "" && opts.Advertise == "" {
 		name, err := os.Hostname()
 		if err != nil || security.CheckHost(name) != nil {
@@ -133,12 +137,22 @@ func (opts Options) Validate() error {
 	return m.withInvitation(join).check()
 }
 
+// ResolveNodeos makes the path in --nodeos absolute, since config.toml would take it as relative to the home. It leaves
+// a bare name, and the path for homes that will be mounted elsewhere.
+func (opts *Options) ResolveNodeos() (err error) {
+	isRelative := strings.Contains(opts.Nodeos, "/") && !filepath.IsAbs(opts.Nodeos)
+	if isRelative && opts.Mounted == "" {
+		opts.Nodeos, err = userpath.Abs(opts.Nodeos)
+	}
+	return err
+}
+
 // checkKeyFile reads the key file the way a manager will.
 func (opts *Options) checkKeyFile() (err error) {
 	if opts.KeyFile == "" {
 		return nil
 	}
-	if opts.KeyFile, err = filepath.Abs(opts.KeyFile); err != nil {
+	if opts.KeyFile, err = userpath.Abs(opts.KeyFile); err != nil {
 		return err
 	}
 	if err := redact.CheckPath(opts.KeyFile); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 )
 
 // StartOptions holds the init flags that let a member start without editing its config.toml.
@@ -51,7 +52,7 @@ func resolveFile(flag string, path *string) (err error) {
 	if *path == "" {
 		return nil
 	}
-	if *path, err = filepath.Abs(*path); err != nil {
+	if *path, err = userpath.Abs(*path); err != nil {
 		return err
 	}
 	const hint = "check the path; without --start, the manager's user must be able to read it there"
@@ -71,7 +72,7 @@ func (opts *Options) useHomeFiles() {
 		return
 	}
 	for name, option := range map[string]*string{TemplateFile: &opts.Start.Template, SnapshotFile: &opts.Start.Snapshot} {
-		path, _ := filepath.Abs(filepath.Join(opts.Home, name)) // on error the path is "", and Stat fails
+		path, _ := userpath.Abs(filepath.Join(opts.Home, name)) // on error the path is "", and Stat fails
 		if _, err := os.Stat(path); err == nil && *option == "" {
 			*option = path
 		}

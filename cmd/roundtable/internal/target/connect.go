@@ -18,6 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/security"
@@ -32,7 +33,7 @@ const CAHint = "give the cluster's CA certificate with --ca FILE, ROUNDTABLE_CA 
 func (p Profile) Connect(cfg client.Config, stdin io.Reader, now func() time.Time) (*client.Client, error) {
 	cfg.Servers = p.Servers
 	if p.Home != "" {
-		home, err := filepath.Abs(p.Home)
+		home, err := userpath.Abs(p.Home)
 		if err != nil {
 			return nil, err
 		}

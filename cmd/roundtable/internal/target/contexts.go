@@ -20,6 +20,7 @@ import (
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/userpath"
 	"roundtable/textfile"
 )
 
@@ -82,8 +83,8 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 	}
 	for name, p := range all.Contexts { // paths are relative to the file
 		for _, path := range []*string{&p.Home, &p.CA, &p.TokenFile} {
-			if *path != "" && *path != "-" && !filepath.IsAbs(*path) {
-				*path = filepath.Join(filepath.Dir(all.file), *path)
+			if *path != "-" {
+				*path = userpath.InFile(filepath.Dir(all.file), *path).Path
 			}
 		}
 		all.Contexts[name] = p

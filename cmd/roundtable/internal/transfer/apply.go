@@ -18,6 +18,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )
@@ -44,7 +45,7 @@ func (p *Plan) check() error {
 		}
 	}
 	if !bytes.Equal(p.text, p.original) {
-		name, inHome := within(p.config.Manager.Home, p.config.File())
+		name, inHome := userpath.Inside(p.config.Manager.Home, p.config.File())
 		if !inHome || checkNoLinks(p.config.Manager.Home, name) != nil {
 			return hint.With(fmt.Errorf("%s is a link or outside the home, so an import does not edit it", p.config.File()),
 				"change the settings at that file's source")
@@ -142,7 +143,7 @@ func (p *Plan) saveCopy(name, dir string) error {
 		return nil
 	}
 	path := filepath.Join(dir, name)
-	relative, _ := within(home, path)
+	relative, _ := userpath.Inside(home, path)
 	if err := cmp.Or(err, checkNoLinks(home, relative)); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
 	"roundtable/textfile"
 )
@@ -77,7 +78,7 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if err := redact.CheckPath(f.File()); err != nil {
 		return hint.With(err, "see: roundtable config check")
 	}
-	name, inHome := within(e.config.Manager.Home, f.File())
+	name, inHome := userpath.Inside(e.config.Manager.Home, f.File())
 	if !inHome && f.IsProgram() {
 		return nil
 	} else if !inHome {
@@ -107,7 +108,7 @@ func (e *exporter) jobFiles() ([]file, error) {
 	}
 	files := make([]file, len(paths))
 	for i, path := range paths {
-		if name, inFolder := within(e.config.Jobs.Dir, path); inFolder {
+		if name, inFolder := userpath.Inside(e.config.Jobs.Dir, path); inFolder {
 			files[i], err = e.read(path, name)
 		} else {
 			files[i], err = e.readIfInHome(path)
@@ -122,7 +123,7 @@ func (e *exporter) jobFiles() ([]file, error) {
 // readIfInHome reads a file that another file references by absolute path. If it is outside the home, only its
 // path is exported.
 func (e *exporter) readIfInHome(path string) (file, error) {
-	if _, inHome := within(e.config.Manager.Home, path); !inHome {
+	if _, inHome := userpath.Inside(e.config.Manager.Home, path); !inHome {
 		return file{Path: path}, nil
 	}
 	return e.read(path, path)

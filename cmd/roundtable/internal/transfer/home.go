@@ -14,6 +14,8 @@ import (
 	"roundtable/backup/store"
 	"roundtable/config"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
 	"roundtable/node/k1"
 	"roundtable/textfile"
@@ -25,23 +27,17 @@ var reservedNames = regexp.MustCompile(`^(config\.toml|finalizer-key\.ini|keys\.
 	`finalizer-checks|replaced|jobs|log|reader|versions|downloads|configs|configmap|` +
 	`(finalizer|logging|votes|timeline|attached|tokens|joined|configured|notified|synced)\.json)(/|$)`)
 
-// within returns path relative to dir, and whether it is dir or below it.
-func within(dir, path string) (string, bool) {
-	name, err := filepath.Rel(dir, path)
-	return name, err == nil && filepath.IsLocal(name)
-}
-
 // usedBy returns what uses a path in the home: "the manager", the key of a selected setting, or "" if nothing does.
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
-	if name, _ := within(c.Manager.Home, path); reservedNames.MatchString(name) {
+	if name, _ := userpath.Inside(c.Manager.Home, path); reservedNames.MatchString(name) {
 		return "the manager"
 	}
 	for _, f := range fields.All(c) {
 		if f.Value.Kind() != reflect.String || !selected(f) {
 			continue
 		}
-		_, containsHome := within(f.Value.String(), c.Manager.Home)
-		if _, contains := within(f.Value.String(), path); contains && !containsHome {
+		_, containsHome := userpath.Inside(f.Value.String(), c.Manager.Home)
+		if _, contains := userpath.Inside(f.Value.String(), path); contains && !containsHome {
 			return f.Key
 		}
 	}
@@ -50,14 +46,18 @@ func usedBy(c *config.Config, path string, selected func(fields.Field) bool) str
 
 // InUse reports whether the manager or its configuration refers to a file in the home.
 func InUse(c *config.Config, path string) bool {
-	path, _ = filepath.Abs(path) // an empty path is unused
+	path, _ = userpath.Abs(path) // an empty path is unused
+	isPath := func(other string) bool { return fsutil.SamePath(other, path) }
 	for _, r := range c.Backup.Repositories {
-		if slices.Contains(filesReferencedBy(r.EnvFile), path) {
+		if slices.ContainsFunc(filesReferencedBy(r.EnvFile), isPath) {
 			return true
 		}
 	}
-	return usedBy(c, path, func(fields.Field) bool { return true }) != "" ||
-		slices.ContainsFunc(c.Node.Args, func(arg string) bool { return strings.HasSuffix(arg, path) })
+	namesPath := func(arg string) bool {
+		_, value, _ := strings.Cut(arg, "=")
+		return strings.HasSuffix(arg, path) || isPath(arg) || isPath(value)
+	}
+	return usedBy(c, path, func(fields.Field) bool { return true }) != "" || slices.ContainsFunc(c.Node.Args, namesPath)
 }
 
 // filesReferencedBy returns the files that an env_file refers to, such as a service account's key.

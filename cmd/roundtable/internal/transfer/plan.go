@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/duration"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
 	"roundtable/textfile"
 )
@@ -133,7 +134,7 @@ func (p *Plan) warnAboutExtraJobs() {
 		paths, _ = filepath.Glob(filepath.Join(p.config.Jobs.Dir, "*.toml"))
 	}
 	for _, path := range paths {
-		name, inHome := within(p.config.Manager.Home, path)
+		name, inHome := userpath.Inside(p.config.Manager.Home, path)
 		if _, imported := p.importedFiles[name]; inHome && !imported && filepath.Ext(name) == ".toml" {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is not on %s, and its job keeps running; "+
 				"if it was renamed or removed there, delete it here", name, p.From))

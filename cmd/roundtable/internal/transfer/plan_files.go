@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
 	"roundtable/node/gate"
 	"roundtable/textfile"
@@ -28,7 +29,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	}
 	f, home, old := *s.File, p.config.Manager.Home, fields.ByKey(p.config)[s.Key].File()
 	same := hasContent(old, f)
-	if _, inHome := within(home, old); same && !inHome { // such as a mounted secret
+	if _, inHome := userpath.Inside(home, old); same && !inHome { // such as a mounted secret
 		p.values[s.Key] = literal(current)
 		return nil
 	}
@@ -39,7 +40,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 		f.Path = importedName(s.Key)
 	}
 	p.values[s.Key], p.fileOf[s.Key] = []byte(strconv.Quote(f.Path)), f.Path
-	if old == filepath.Join(home, f.Path) {
+	if name, inHome := userpath.Inside(home, old); inHome && name == filepath.Clean(f.Path) {
 		p.values[s.Key] = literal(current)
 	}
 	return p.addFile(f)
@@ -71,7 +72,7 @@ func (p *Plan) addFixedFile(f file) error {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(p.config.Jobs.Dir, path)
 	}
-	name, inHome := within(p.config.Manager.Home, path)
+	name, inHome := userpath.Inside(p.config.Manager.Home, path)
 	if inHome && f.Content != nil {
 		f.Path = name
 		return p.addFile(f)
@@ -112,7 +113,7 @@ func (p *Plan) addFile(f file) error {
 // definesAJob reports whether a file is in the jobs folder and is not a key. Replacing such a file may change a job for
 // the whole cluster, and any payments that the job makes cannot be undone.
 func (p *Plan) definesAJob(path string) bool {
-	_, inFolder := within(p.config.Jobs.Dir, path)
+	_, inFolder := userpath.Inside(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
 	return inFolder && err != nil && filepath.Ext(path) != ".key"
 }

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/userpath"
 )
 
 // prepareFolder creates the job's folder if the attempt needs it, and checks the free space there.
@@ -48,7 +49,7 @@ func statItemFiles(dir string, items []fsm.Item) error {
 
 func statItemFile(dir string, item *fsm.Item) error {
 	path := filepath.Clean(item.Place)
-	if relative, err := filepath.Rel(dir, path); err == nil && filepath.IsAbs(path) {
+	if relative, _ := userpath.Inside(dir, path); relative != "" && filepath.IsAbs(path) {
 		path = relative
 	}
 	root, err := os.OpenRoot(dir)

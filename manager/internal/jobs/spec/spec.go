@@ -15,6 +15,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 )
 
 // MaxText is the maximum size of a definition, in bytes.
@@ -110,7 +111,7 @@ func Path(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
-	return filepath.Join(dir, path)
+	return userpath.InFile(dir, cmp.Or(path, ".")).Path
 }
 
 // digest must stay the same for an unchanged file, because members running different versions compare it.

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"iter"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"roundtable/backup"
 	"roundtable/backup/store"
+	"roundtable/internal/lib/userpath"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
@@ -68,7 +68,7 @@ func Check(ctx context.Context, o Options) (Report, error) {
 		return Report{}, fmt.Errorf("the range ends at block %d, before its start at %d", o.To, o.From)
 	}
 	if !strings.Contains(o.Store, "://") {
-		path, err := filepath.Abs(o.Store)
+		path, err := userpath.Abs(o.Store)
 		if err != nil {
 			return Report{}, err
 		}

@@ -1,0 +1,36 @@
+package store
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+func TestPathsInACredentialsFile(t *testing.T) {
+	dir, service := t.TempDir(), t.TempDir()
+	beside := files.Write(t, filepath.Join(dir, "key.json"), "{}")
+	files.Write(t, filepath.Join(service, "in-use.json"), "{}")
+	t.Chdir(service)
+	for line, want := range map[string]string{
+		googleKeyFile + "=key.json":    googleKeyFile + "=" + beside,
+		googleKeyFile + "=in-use.json": googleKeyFile + "=in-use.json",
+		googleKeyFile + "=pasted":      googleKeyFile + "=pasted",
+		"AWS_PROFILE=key.json":         "AWS_PROFILE=key.json",
+	} {
+		got, err := ReadEnv(files.Write(t, filepath.Join(dir, "store.env"), line))
+		if err != nil || len(got) != 1 || got[0] != want {
+			t.Errorf("%s: got %q and %v, want %s", line, got, err, want)
+		}
+	}
+}
+
+func TestAServiceAccountAsUsersSaveIt(t *testing.T) {
+	for form, saved := range files.AsSaved("{\n\"type\": \"service_account\"\n}\n") {
+		got, err := readNamedFile(googleKeyFile, files.Write(t, filepath.Join(t.TempDir(), "key.json"), saved))
+		if err != nil || !json.Valid(got) {
+			t.Errorf("%s: got %q and %v, want JSON", form, got, err)
+		}
+	}
+}
