@@ -13,6 +13,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
+	"roundtable/test/files"
 )
 
 // expectNoGarbage fails if objects that no backup needs remain after a sweep.
@@ -254,6 +255,18 @@ func TestRestoreKilled(t *testing.T) {
 		}
 		if n > 1000 {
 			t.Fatal("it never ends")
+		}
+	}
+}
+
+func TestRestoreOntoANewDisk(t *testing.T) {
+	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
+	commitBackup(t, r, "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
+	for folder, want := range map[string]error{"lost+found": nil, "blocks": backup.ErrFolder} {
+		to := t.TempDir()
+		files.Mkdir(t, to, folder)
+		if _, err := r.Restore(t.Context(), "one", to, nil); !errors.Is(err, want) {
+			t.Errorf("beside %s: got %v, want %v", folder, err, want)
 		}
 	}
 }

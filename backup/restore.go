@@ -154,7 +154,9 @@ func prepareFolder(dir string, want mark) (resuming bool, err error) {
 			}
 			continue
 		}
-		resuming = true
+		if d.Name() != "lost+found" || !d.IsDir() { // a new file system has that folder
+			resuming = true
+		}
 	}
 	if !resuming {
 		return false, nil
