@@ -379,9 +379,13 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	s, _ := c.cluster.View()
 	cataloged, pinned, refusals := 0, 0, []string{}
 	var unknown []fsm.Backup
-	var newer []int // for each known backup, how many unknown ones came before it
+	otherNames := map[string]int{} // how many of the backups the catalogue lists in each other repository
+	var newer []int                // for each known backup, how many unknown ones came before it
 	summary, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
 		b.Repository = t.Repository
+		if listed := s.Backups[b.ID]; listed.State == fsm.BackupDone && listed.Repository != t.Repository {
+			otherNames[listed.Repository]++
+		}
 		switch condemned, known := s.Condemned(b.Repository, b.ID); {
 		case !known:
 			unknown = append(unknown, b)
@@ -432,6 +436,10 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		return "", hint.With(err, "remove old backups with roundtable backup rm, then scan again")
 	case left > 0:
 		summary += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
+	}
+	for _, name := range slices.Sorted(maps.Keys(otherNames)) {
+		summary += fmt.Sprintf("; %d stay listed in repository %q: to restore them from here, give this URL that name",
+			otherNames[name], name)
 	}
 	if pinned > 0 {
 		summary += fmt.Sprintf("; %d added and pinned: unpin those that you do not need (roundtable backup unpin)", pinned)

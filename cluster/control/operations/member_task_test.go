@@ -357,6 +357,22 @@ func TestAScanCountsWhatIsNew(t *testing.T) {
 	})
 }
 
+func TestAScanNamesTheRepositoryThatListsItsBackups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := fsm.Backup{ID: "nightly", Copies: fsm.CopiesData, Of: someStored, Created: 1}
+		a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(a *memberFixture, v *fakeVault) {
+			v.scans = []fsm.Backup{b}
+			b.Repository = "former"
+			b.State = fsm.BackupDone
+			a.group.Set(func(s *fsm.State) { s.Backups[b.ID] = b })
+		})
+		advanceTime(3 * time.Second)
+		if got, want := a.last().Text, `1 stay listed in repository "former"`; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	})
+}
+
 // TestAScanOfMoreThanFit: of more backups than the catalogue holds the newest are taken, and new ones can still be made; another scan changes
 // nothing, and one whose newest backups find no room does not pass for done.
 func TestAScanOfMoreThanFit(t *testing.T) {
