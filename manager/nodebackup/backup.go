@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,19 +29,20 @@ import (
 // backups performs this member's steps of backup, restore and maintenance operations, and makes its local chain
 // snapshots.
 type backups struct {
-	node          *localnode.Node
-	cfg           func() *config.Config
-	clusterState  func() (*fsm.State, bool)
-	chosenProgram func() (node.Program, error) // the nodeos to run; see Updater.Chosen
-	paths         nodedata.Paths
-	data          *nodedata.Mover
-	space         diskSpace
-	repos         *repositories
-	newestUsable  func() (node.SnapshotFile, error) // see starter.newestUsable
-	alarm         alarmFunc
-	now           func() time.Time
-	step          func(op string)
-	log           *slog.Logger
+	node           *localnode.Node
+	cfg            func() *config.Config
+	clusterState   func() (*fsm.State, bool)
+	chosenProgram  func() (node.Program, error) // the nodeos to run; see Updater.Chosen
+	paths          nodedata.Paths
+	data           *nodedata.Mover
+	space          diskSpace
+	repos          *repositories
+	newestUsable   func() (node.SnapshotFile, error) // see starter.newestUsable
+	endNamedSource func()                            // see starter.endNamedSource
+	alarm          alarmFunc
+	now            func() time.Time
+	step           func(op string)
+	log            *slog.Logger
 
 	collecting sync.Mutex // acquired before mu
 	local      notify.Value[capability.Snapshots]
@@ -305,7 +305,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if path := filepath.Join(layout.Snapshots, filepath.Base(s.Path)); nodedata.Exists(path) {
 		s.Path = path // nodeos' own spelling may contain ".."
 	}
-	if !slices.Contains(existing, s.Path) && !isScheduled(scheduled, s) {
+	if !hasFileNamed(existing, s.Path) && !isScheduled(scheduled, s) {
 		j.File = s.Path
 	}
 	if err := b.recordSnapshot(j, s); err != nil {
@@ -336,6 +336,10 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 	if err != nil {
 		return fmt.Errorf("the chain has halted, and the block of the last chain snapshot is unknown: %w", err)
 	}
+	if block.ID != f.ID {
+		return hint.With(fmt.Errorf("the chain has halted, and the last chain snapshot, of block %d, is of another fork",
+			f.Num), "make a data backup instead")
+	}
 	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
@@ -356,8 +360,7 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 
 func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
-	j.Folder = filepath.Dir(filepath.Dir(s.Path))
-	j.Files = []string{filepath.Base(filepath.Dir(s.Path)) + "/" + filepath.Base(s.Path)}
+	j.setSnapshot(s.Path)
 	j.Stage = stageSnapshot
 	return b.save(j, "shot")
 }

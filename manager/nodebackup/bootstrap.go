@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/firststart"
@@ -34,15 +32,6 @@ const (
 	maxBootstrapRetryDelay = 5 * time.Minute
 )
 
-// bootstrapRecord is HOME/backup/bootstrap.json: the bootstrap sources that the node has successfully started from.
-type bootstrapRecord struct {
-	Applied []string `json:"applied"`
-}
-
-const bootstrapRecordFile = "bootstrap.json"
-
-func (s *starter) bootstrapPath() string { return s.paths.Journal(bootstrapRecordFile) }
-
 // readJSON reads a file into v. A missing file leaves v unchanged.
 func readJSON(path string, v any) error {
 	text, err := os.ReadFile(path)
@@ -58,57 +47,6 @@ func readJSON(path string, v any) error {
 	return nil
 }
 
-func readBootstrapRecord(path string) (b bootstrapRecord, err error) {
-	err = readJSON(path, &b)
-	if errors.Is(err, fs.ErrPermission) {
-		return b, hint.With(err, "the home's owner must be able to read this file")
-	}
-	return b, hint.With(err, "remove bootstrap.snapshot and bootstrap.backup from config.toml, and only then delete "+
-		"this file; otherwise they will replace the node's data again")
-}
-
-// markBootstrapApplied records that the node started successfully from a source, so that it is not applied again.
-func (s *starter) markBootstrapApplied(label string) error {
-	b, err := readBootstrapRecord(s.bootstrapPath())
-	if err != nil || slices.Contains(b.Applied, label) {
-		return err
-	}
-	b.Applied = append(b.Applied, label)
-	text, _ := json.MarshalIndent(b, "", "  ") // cannot fail
-	if err := durable.Write(s.bootstrapPath(), append(text, '\n')); err != nil {
-		return err
-	}
-	s.step("note the bootstrap")
-	return nil
-}
-
-// sourceLabel is the label under which the configured source is recorded; "" if none is configured.
-func sourceLabel(b config.Bootstrap) string {
-	switch {
-	case b.Backup != "":
-		return "backup " + b.Backup
-	case b.Snapshot != "":
-		return "chain snapshot " + redacted(b.Snapshot)
-	}
-	return ""
-}
-
-// bootstrapLabel is the label under which a source is recorded; "" if it cannot be derived from the configuration.
-func bootstrapLabel(source startplan.Source, b config.Bootstrap) string {
-	switch source {
-	case startplan.Named:
-		return sourceLabel(b)
-	case startplan.Archive:
-		return "archive " + redacted(b.Archive)
-	case startplan.Script:
-		return "script " + b.Script
-	case startplan.Genesis:
-		return "genesis " + b.Genesis
-	default:
-		return ""
-	}
-}
-
 // wantsBootstrap implements Runner.WantsBootstrap.
 func (s *starter) wantsBootstrap() bool {
 	v, unreadable := s.survey()
@@ -116,8 +54,11 @@ func (s *starter) wantsBootstrap() bool {
 		return false
 	}
 	f := v.bootstrapFacts()
+	if unreadable != nil { // the node may have data; its start reports the error
+		f.State = startplan.Good
+	}
 	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed, so continue with it
-		f.State, unreadable = startplan.Good, nil
+		f.State = startplan.Good
 		f.Initial.New = f.Initial.New && (swap.Operation != 0 || swap.Backup != sourceLabel(v.bootstrap))
 	}
 	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
@@ -125,9 +66,12 @@ func (s *starter) wantsBootstrap() bool {
 		f.Initial.New = false // it may have been applied long ago, so a node that has data keeps it
 	}
 	source := startplan.Choose(f).Source
-	if unreadable != nil || source.IsBootstrap() {
+	if source.IsBootstrap() {
 		s.blockStart("its initial data is not ready yet")
 		return true
+	}
+	if unreadable != nil {
+		return false
 	}
 	if source == startplan.OwnState || source == startplan.LocalSnapshot || source == startplan.Replay {
 		s.log.Info("the node begins with the data that is there")
@@ -204,6 +148,7 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 		}
 		s.recordBootstrapMismatch(err)
 		if err == nil {
+			s.dropFetched()
 			s.blockStart("")
 			s.node.Changing.Lock()
 			s.node.OrderStart()

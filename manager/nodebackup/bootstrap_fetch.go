@@ -9,11 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/hang"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
@@ -37,8 +40,10 @@ func (s *starter) fetchInitial(
 ) (data initialData, err error) {
 	data.label = bootstrapLabel(source, b)
 	staging := s.paths.Data(nodedata.StagingFolder, bootstrapFolder)
+	download := s.paths.Data(nodedata.StagingFolder, downloadFolder)
 	switch id := cmp.Or(b.Backup, b.Snapshot); {
 	case source == startplan.Named && b.Backup == "" && b.SnapshotFile():
+		s.dropFetched(download)
 		data.snapshot, err = s.unpacker.chainSnapshot(ctx, b)
 	case source == startplan.Named:
 		if err := s.checkBootstrapBackup(id); err != nil {
@@ -52,8 +57,10 @@ func (s *starter) fetchInitial(
 		data.label = "chain snapshot " + id
 		data.staging, data.snapshot, err = s.bootstrapBackup(ctx, id, true)
 	case source == startplan.Archive:
+		s.dropFetched(download, staging)
 		data.staging, err = s.unpacker.archive(ctx, b, staging)
 	case source == startplan.Script:
+		s.dropFetched()
 		data.staging, err = s.runScript(ctx, b.Script, staging)
 	default:
 		if err := redact.CheckPath(b.Genesis); err != nil {
@@ -62,6 +69,23 @@ func (s *starter) fetchInitial(
 		data.genesis = b.Genesis
 	}
 	return data, err
+}
+
+// dropFetched deletes what attempts to bootstrap have left in the staging folder, except the given folders and the one
+// that an uncommitted swap uses. No such attempt may be running.
+func (s *starter) dropFetched(keep ...string) {
+	swap, _ := s.data.Unsettled()
+	for _, name := range nodedata.Subfolders(s.paths.Data(nodedata.StagingFolder)) {
+		path := s.paths.Data(nodedata.StagingFolder, name)
+		ofBootstrap := name == downloadFolder || name == bootstrapFolder || strings.HasPrefix(name, bootstrapFolder+"-")
+		ofOperation := nodedata.Exists(s.paths.Journal(operationsFolder, name))
+		if !ofBootstrap || ofOperation || slices.Contains(keep, path) || nodedirs.Within(swap.Staging, path) {
+			continue
+		}
+		if err := os.RemoveAll(path); err != nil {
+			s.log.Warn("cannot delete an unused download", logkey.Err, err)
+		}
+	}
 }
 
 var errNoChain = hint.New("the cluster's chain is not known yet", "a majority of the members must be reachable")
@@ -86,6 +110,7 @@ func (s *starter) bootstrapBackup(ctx context.Context, id string, snapshot bool)
 		s.log.Warn("this backup is not in the cluster's catalog: trusting the repository's copy", "backup", id)
 	}
 	staging = s.paths.Data(nodedata.StagingFolder, bootstrapFolder+"-"+id) // prefixed, so that Forget leaves it alone
+	s.dropFetched(staging)
 	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
 		s.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
 	})
@@ -165,6 +190,24 @@ func (s *starter) latestSnapshotID(ctx context.Context) (string, error) {
 	return "", nil
 }
 
+// maxScriptTime limits a bootstrap.script that keeps writing.
+const maxScriptTime = 30 * 24 * time.Hour
+
+var errScriptIdle = errors.New("it wrote nothing")
+
+// untilIdle returns a context that ends with errScriptIdle once nothing below a folder has changed for at least limit.
+func untilIdle(ctx context.Context, limit time.Duration, dir string) (context.Context, context.CancelFunc) {
+	seen := nodedata.Fingerprint(dir)
+	return hang.WithTimeout(ctx, limit, errScriptIdle, func() time.Duration {
+		before := seen
+		seen = nodedata.Fingerprint(dir)
+		if seen != before {
+			return 0
+		}
+		return limit
+	})
+}
+
 // runScript runs bootstrap.script to fill the staging folder.
 func (s *starter) runScript(ctx context.Context, script, staging string) (string, error) {
 	if err := s.cfg().CheckProgram(script); err != nil {
@@ -175,13 +218,19 @@ func (s *starter) runScript(ctx context.Context, script, staging string) (string
 	}
 	c := s.cfg()
 	chain, _ := s.chain()
-	ctx, cancel := context.WithTimeout(ctx, c.Backup.StepLimit.D())
+	ctx, stop := context.WithTimeout(ctx, maxScriptTime) // or RunHook would apply the short limit of a hook
+	defer stop()
+	ctx, cancel := untilIdle(ctx, c.Backup.StepLimit.D(), staging)
 	defer cancel()
 	lines, err := node.RunHook(ctx, script, nil, []string{
 		"ROUNDTABLE_FOLDER=" + staging, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		"ROUNDTABLE_DATA=" + c.Node.DataDir,
 		"ROUNDTABLE_CHAIN_ID=" + chain,
 	})
+	if err != nil && errors.Is(context.Cause(ctx), errScriptIdle) {
+		err = hint.With(fmt.Errorf("%w for %s: %w", errScriptIdle, c.Backup.StepLimit, err),
+			"let it write its files to $ROUNDTABLE_FOLDER, or raise backup.step_limit")
+	}
 	if err != nil {
 		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -33,6 +34,24 @@ func (s *starter) checkBootstrapBackup(id string) error {
 	return nil
 }
 
+// checkSameChain refuses to replace the node's data with a snapshot of another chain than the cluster's. If the cluster's
+// state stays unknown, the local snapshots tell the chain.
+func (s *starter) checkSameChain(data initialData) error {
+	local := s.paths.SnapshotChain()
+	if local == "" || snapshotfile.OfOtherChain(data.snapshot, local) {
+		s.awaitClusterState()
+	}
+	chain, err := s.chain()
+	if err != nil {
+		chain = local
+	}
+	if !snapshotfile.OfOtherChain(data.snapshot, chain) {
+		return nil
+	}
+	return hint.Withf(fmt.Errorf("the %s belongs to another chain", data.label),
+		"use a snapshot of the chain %s; to change chains, first move the node's blocks and state elsewhere", chain)
+}
+
 // install puts fetched data in place. If the node keeps history or has lost its state, a compatible snapshot replaces
 // only the state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong
 // fork.
@@ -44,6 +63,11 @@ func (s *starter) install(ctx context.Context, source startplan.Source, data ini
 		}
 	}
 	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
+	if data.snapshot != "" && !v.logs.blocks.Empty() {
+		if err := s.checkSameChain(data); err != nil {
+			return err
+		}
+	}
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	compatible := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
 	if l.Kept() && !compatible {

@@ -48,7 +48,7 @@ var allowedUses = map[string][]string{
 	"reserveSpace": {"download.Reclaim(t.in.File)"},
 	"attempt":      {"os.RemoveAll(dir)"},
 	"unpackGiven":  {"os.RemoveAll(t.options.Dir)"},
-	"run":          {"os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder))"},
+	"dropFetched":  {"os.RemoveAll(path)"},
 
 	// The journals and temporary copies of operations.
 	"dropImage": {"os.RemoveAll(j.Image)", "os.Remove(filepath.Dir(j.Image))"},

@@ -125,6 +125,11 @@ func (s *starter) awaitCatalog(state startplan.State) {
 	if source := startplan.Choose(f).Source; source != startplan.Restore && source != startplan.Latest {
 		return
 	}
+	s.awaitClusterState()
+}
+
+// awaitClusterState waits until the cluster's state is known, but no longer than catalogTimeout.
+func (s *starter) awaitClusterState() {
 	ctx, cancel := context.WithTimeout(context.Background(), catalogTimeout)
 	defer cancel()
 	for clock.Sleep(ctx, 100*time.Millisecond) == nil {

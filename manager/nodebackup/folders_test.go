@@ -13,6 +13,8 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/files"
+	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 func TestANewMemberIsFilledIntoTheFoldersOfItsTemplate(t *testing.T) {
@@ -40,8 +42,7 @@ func TestANewMemberIsFilledIntoTheFoldersOfItsTemplate(t *testing.T) {
 			}
 			r.updater.cluster.Store(fsm.New())
 			r.RunNode()
-			r.Until("a start or a refusal", func() bool {
-				st := r.Supervisor.Status()
+			poll.Value(t, noderig.Patience, "a start or a refusal", r.Supervisor.Status, func(st node.Status) bool {
 				return st.State == node.StateRunning || heldForData(st) || len(r.Alarms()) > 0
 			})
 			if st := r.Supervisor.Status(); st.State != node.StateRunning {

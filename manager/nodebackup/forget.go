@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -27,9 +26,8 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 		if needed(id) || unsettled && pending.Operation != 0 && pending.Backup == id { // the next operation uses it
 			continue
 		}
-		journalFiles, _ := filepath.Glob(b.paths.Journal(operationsFolder, id, "*.json"))
-		for _, path := range journalFiles {
-			j, err := readJournal(path)
+		for _, path := range nodedata.Glob(b.paths.Journal(operationsFolder, id), "*.json") {
+			j, err := b.readJournal(path)
 			if err != nil {
 				b.log.Warn("what an operation left here is not known", logkey.Text, "cannot read an operation's journal",
 					logkey.Err, err)

@@ -33,11 +33,13 @@ type unpacker struct {
 	last unpackResult
 }
 
-// unpackResult is the outcome of the attempts with one configuration.
+// unpackResult is the outcome of the attempts with one configuration, and one version of its file.
 type unpackResult struct {
-	from   config.Bootstrap
-	ready  string // path of the unpacked data
-	needed int64  // disk space required, once an attempt has run out of it
+	from    config.Bootstrap
+	file    string // the fileVersion of the source when the attempts began
+	ready   string // path of the unpacked data
+	readyAt time.Time
+	needed  int64 // disk space required, once an attempt has run out of it
 
 	defect   error // error in the last complete download
 	defects  int
@@ -53,11 +55,23 @@ func (e defectError) Unwrap() error { return e.error }
 // replacing it. After the last retry, the download is abandoned.
 var defectRetryDelays = []time.Duration{time.Minute, time.Hour}
 
+// downloadLifetime is how long a download without a checksum is reused. Its URL may be a provider's "latest".
+const downloadLifetime = time.Hour
+
 // downloadFolder holds a downloaded file, in nodedata.StagingFolder or in a restore's subfolder of it.
 const downloadFolder = "download"
 
 // redacted returns a file name or URL with its secrets removed.
 func redacted(name string) string { return source.Label(name) }
+
+// fileVersion returns a text that changes when a file is written or replaced, or "" if name is not a file.
+func fileVersion(name string) string {
+	info, err := os.Stat(name)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+}
 
 // unpackFunc unpacks an open source, and returns the path of the result.
 type unpackFunc func(*transfer) (string, error)
@@ -66,8 +80,11 @@ type unpackFunc func(*transfer) (string, error)
 func (u *unpacker) unpackOnce(
 	ctx context.Context, b config.Bootstrap, key, name, sha256 string, unpack unpackFunc,
 ) (string, error) {
-	if u.last.from != b {
-		u.last = unpackResult{from: b}
+	file := fileVersion(name)
+	mayHaveChanged := source.IsURL(name) && sha256 == ""
+	outdated := mayHaveChanged && u.last.ready != "" && u.now().Sub(u.last.readyAt) > downloadLifetime
+	if u.last.from != b || u.last.file != file || outdated {
+		u.last = unpackResult{from: b, file: file}
 	}
 	var err error
 	switch last := &u.last; {
@@ -104,7 +121,7 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	downloaded := t.in != nil && t.in.Fetched || errors.Is(err, download.ErrChecksum)
 	switch {
 	case err == nil:
-		u.last = unpackResult{from: u.last.from, ready: path}
+		u.last = unpackResult{from: u.last.from, file: u.last.file, ready: path, readyAt: u.now()}
 	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && sha256 != "":
 		return err // a retry is cheap, or reuses this download
 	default:

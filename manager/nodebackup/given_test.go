@@ -26,6 +26,7 @@ import (
 	"github.com/ulikunitz/xz"
 
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
@@ -38,6 +39,8 @@ type fixed struct {
 }
 
 func (f fixed) Config() *config.Config { return f.c }
+
+func (fixed) State() (*fsm.State, bool) { return nil, false }
 
 // fetcher is a runner that only fetches and unpacks. room is what may be written to its disk in all, beside the headroom.
 func fetcher(t *testing.T, room int64) *testRunner {

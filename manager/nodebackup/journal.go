@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/lib/hint"
+	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
 // journal is a member's record of its part in an operation: its progress and what it has to clean up. It is stored in
@@ -62,7 +64,7 @@ func (b *backups) journalPath(backup, kind string) string {
 // load reads an operation's journal, or returns a new one if the file is missing or belongs to another operation.
 func (b *backups) load(t operations.BackupTask) (*journal, error) {
 	fresh := &journal{Operation: t.Operation, Kind: t.Kind, Backup: t.Backup, Repository: t.Repository}
-	j, err := readJournal(b.journalPath(t.Backup, t.Kind))
+	j, err := b.readJournal(b.journalPath(t.Backup, t.Kind))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fresh, nil
 	} else if err != nil {
@@ -84,6 +86,36 @@ func readJournal(path string) (*journal, error) {
 		return nil, hint.With(fmt.Errorf("%s: %w", path, err), "remove this file; the operation then starts over")
 	}
 	return j, nil
+}
+
+// readJournal reads a journal, and updates its paths in case the node's folders have moved since it was written.
+func (b *backups) readJournal(path string) (*journal, error) {
+	j, err := readJournal(path)
+	if err != nil {
+		return nil, err
+	}
+	if image := b.paths.Data(nodedata.ImageFolder, j.Backup); j.Image != "" && nodedata.Exists(image) {
+		if j.Folder == j.Image {
+			j.Folder = image
+		}
+		j.Image = image
+	}
+	snapshots := b.paths.Layout().Snapshots
+	present := func(file string) string { return filepath.Join(snapshots, filepath.Base(file)) }
+	if j.File != "" && nodedata.Exists(present(j.File)) {
+		j.File = present(j.File)
+	}
+	if j.Stage == stageSnapshot && len(j.Files) == 1 && nodedata.Exists(present(j.Files[0])) {
+		j.setSnapshot(present(j.Files[0]))
+	}
+	return j, nil
+}
+
+// setSnapshot makes a chain snapshot the file to upload.
+func (j *journal) setSnapshot(path string) {
+	dir := filepath.Dir(path)
+	j.Folder = filepath.Dir(dir)
+	j.Files = []string{filepath.Base(dir) + "/" + filepath.Base(path)}
 }
 
 // save writes a journal; op names the step for tests.

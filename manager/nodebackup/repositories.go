@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -181,6 +180,7 @@ func (r *repositories) run(
 // lostRepositoryHint is the hint for a missing repository, which is never recreated automatically.
 const lostRepositoryHint = "this repository existed before: is its disk mounted, " +
 	"and is the URL the same on all members? " +
+	"For a new URL, copy the repository there, or add the URL under a new name. " +
 	"If it is lost for good, remove its backups with `roundtable backup rm`; " +
 	"the next backup then creates a new repository"
 
@@ -353,8 +353,8 @@ func fetchedSnapshot(staging, kind string) (string, error) {
 		}
 		return "", nil
 	}
-	found, err := filepath.Glob(filepath.Join(staging, "*", "*.bin"))
-	if err != nil || len(found) != 1 {
+	found := nodedata.Glob(staging, "*/*.bin")
+	if len(found) != 1 {
 		return "", fmt.Errorf("the backup contains %d chain snapshots instead of one", len(found))
 	}
 	return found[0], nil

@@ -228,6 +228,7 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 	if err != nil {
 		return err
 	}
+	b.endNamedSource()
 	if err := b.data.MarkUp(); err != nil {
 		return err
 	}

@@ -113,7 +113,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	s.history.Store(&nodehistory.Report{History: paths.History()})
 	b := &backups{
 		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
-		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable,
+		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable, endNamedSource: s.endNamedSource,
 		alarm: alarm, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
 	}
 	return &Runner{backups: b, starter: s, data: data}, nil

@@ -46,7 +46,12 @@ type snapshotRequest struct {
 }
 
 func (o snapshotRequest) matches(f node.SnapshotFile) bool {
-	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !slices.Contains(o.Existing, f.Path)
+	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+maxSnapshotDrift && !hasFileNamed(o.Existing, f.Path)
+}
+
+// hasFileNamed reports whether a recorded list has a chain snapshot, whose folder may have moved since.
+func hasFileNamed(list []string, path string) bool {
+	return slices.ContainsFunc(list, func(listed string) bool { return filepath.Base(listed) == filepath.Base(path) })
 }
 
 // readRequest returns the zero value if the file is unreadable, so that no snapshot is treated as ours and deleted.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"roundtable/config"
 	"roundtable/internal/lib/fsutil"
@@ -119,5 +120,31 @@ func TestAProvidersSnapshotLeavesNoLinkBehind(t *testing.T) {
 	r.makeLocalSnapshot()
 	if files.Exists(t, linked) || !files.Exists(t, file) {
 		t.Errorf("got the local snapshots %q, want the link removed, and the operator's file kept", filesIn(local))
+	}
+}
+
+func TestSnapshotsOfAbandonedBlocksExpireFirst(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lastBlock uint32
+		wantBlock uint32
+	}{
+		"after a rollback":      {lastBlock: 30, wantBlock: 20},
+		"with both in the log":  {lastBlock: 60, wantBlock: 50},
+		"while it has no block": {lastBlock: 0, wantBlock: 50},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDataFolder(t)
+			d.putLog("blocks/blocks", "a", 1, c.lastBlock)
+			for age, block := range []uint32{20, 50} {
+				name := fmt.Sprintf("snapshots/local/snapshot-%08x%056d.bin", block, 0)
+				d.put(name, "snapshot")
+				d.must(os.Chtimes(d.paths.Data(name), time.Time{}, time.Now().Add(-time.Duration(age)*time.Hour)))
+			}
+			d.data.ExpireSnapshots(1)
+			if got := d.paths.LocalSnapshots(); len(got) != 1 || got[0].Num != c.wantBlock {
+				t.Errorf("got %+v, want only the snapshot of block %d", got, c.wantBlock)
+			}
+		})
 	}
 }

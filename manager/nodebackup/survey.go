@@ -204,9 +204,7 @@ const assumedAge = 48 * time.Hour
 func (v survey) initialSource() startplan.Initial {
 	b, assumedTime := v.bootstrap, v.now.Add(-assumedAge)
 	initialFrom := func(kind startplan.Source, made time.Time) startplan.Initial {
-		return startplan.Initial{
-			Source: kind, Made: made, New: !slices.Contains(v.bootstrapRecord.Applied, bootstrapLabel(kind, b)),
-		}
+		return startplan.Initial{Source: kind, Made: made, New: !v.isApplied(kind)}
 	}
 	named, gone := initialFrom(startplan.Named, time.Time{}), false
 	switch {

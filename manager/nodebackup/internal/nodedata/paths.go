@@ -93,7 +93,7 @@ func (p Paths) SnapshotChain() string {
 	return string(id)
 }
 
-// LocalSnapshots returns the local chain snapshots, newest first.
+// LocalSnapshots returns the local chain snapshots, newest first. Those of blocks that the node has given up come last.
 func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	layout := p.Layout()
 	layout.Snapshots = p.LocalFolder()
@@ -102,7 +102,31 @@ func (p Paths) LocalSnapshots() []node.SnapshotFile {
 		return nil
 	}
 	slices.Reverse(c.Snapshots)
-	return c.Snapshots
+	var current, abandoned []node.SnapshotFile
+	for i, f := range c.Snapshots {
+		if hasLaterFile(c.Snapshots[i+1:], f) && lacksBlock(layout, c, f) {
+			abandoned = append(abandoned, f)
+		} else {
+			current = append(current, f)
+		}
+	}
+	return append(current, abandoned...)
+}
+
+// hasLaterFile reports whether a snapshot in list was written after f.
+func hasLaterFile(list []node.SnapshotFile, f node.SnapshotFile) bool {
+	written := modTime(f.Path)
+	return slices.ContainsFunc(list, func(other node.SnapshotFile) bool { return modTime(other.Path).After(written) })
+}
+
+// lacksBlock reports whether the block log, which has the contents c, is known to end before a snapshot's block, or to
+// have another one in its place.
+func lacksBlock(l node.Layout, c node.Contents, f node.SnapshotFile) bool {
+	if f.Num > c.Last {
+		return c.Last != 0
+	}
+	id := l.BlockID(f.Num)
+	return id != "" && id != f.ID
 }
 
 // UpgradeFolder returns the folder for pre-upgrade chain snapshots. It is inside LocalFolder, and so belongs to the

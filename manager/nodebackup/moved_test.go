@@ -1,0 +1,62 @@
+package nodebackup
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/test/files"
+)
+
+func TestARestoreIsRolledBackInAMovedHome(t *testing.T) {
+	t.Parallel()
+	for _, folder := range []string{"plain", "linked"} {
+		t.Run(folder, func(t *testing.T) {
+			h := newMovableHome(t, "home/snapshot.bin")
+			s := h.open()
+			if folder == "linked" {
+				files.Mkdir(t, s.paths.Data("../disk"))
+				h.must(os.Symlink("../disk", s.paths.Data("blocks")))
+			}
+			files.Write(t, s.paths.Data("blocks/blocks.log"), "previous")
+			h.must(s.data.Replace(7, "x", "", h.path(h.snapshot), ""))
+			files.Write(t, s.paths.Data("blocks/blocks.log"), "restored")
+			h.move()
+
+			s = h.open()
+			if swap, _ := s.data.Unsettled(); swap.Snapshot != h.path(h.snapshot) {
+				t.Errorf("got the snapshot %s, want %s", swap.Snapshot, h.path(h.snapshot))
+			}
+			h.must(s.data.PutBack())
+			if got := files.Read(t, s.paths.Data("blocks/blocks.log")); got != "previous" {
+				t.Errorf("got the %s blocks, want the previous ones", got)
+			}
+			if files.Exists(t, h.path("home")) {
+				t.Error("got files at the home's former path, want none")
+			}
+		})
+	}
+}
+
+func TestLeftoversAreReleasedWhateverTheHomesPath(t *testing.T) {
+	t.Parallel()
+	h := newMovableHome(t, "home/snapshot.bin")
+	h.rename("home", "home[1]")
+	h.home = "home[1]"
+	s := h.open()
+	b := &backups{cfg: s.cfg, paths: s.paths, data: s.data, step: s.step, log: s.log}
+	image := files.Write(t, s.paths.Data(nodedata.ImageFolder, dataID, "blocks.log"), "blocks")
+	snapshot := files.Write(t, filepath.Join(s.paths.Layout().Snapshots, "snapshot-01.bin"), "snapshot")
+	h.must(b.save(&journal{
+		Kind: fsm.KindBackup, Backup: dataID,
+		Image: h.path("former/image/" + dataID), File: h.path("former/snapshots/snapshot-01.bin"),
+	}, ""))
+	h.must(b.forget(t.Context(), nobody))
+	for _, path := range []string{image, snapshot} {
+		if files.Exists(t, path) {
+			t.Errorf("got %s, want it removed", path)
+		}
+	}
+}
