@@ -60,7 +60,8 @@ func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock,
 	}
 	start := localnode.Start{
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(),
-		Peers: l.countedPeers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
+		Peers: l.countedPeers, Finalizers: l.update.Finalizers,
+		Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
 		// A crash must not trigger replacing the node's data: after one, a new [bootstrap] source waits for a reload.
 		Down: !keeper.NodeSurvivedCrash(link) && l.backup.WantsBootstrap(),

@@ -155,5 +155,6 @@ func (m *manager) peerFacts(s *fsm.State) peerFacts {
 
 // ownAddresses returns the addresses on which a node listens for peers, and those that it announces.
 func ownAddresses(settings []nodeargs.Setting) []string {
-	return slices.Concat(nodeargs.Values(settings, "p2p-listen-endpoint"), nodeargs.Values(settings, "p2p-server-address"))
+	listening := nodeargs.Values(settings, "p2p-listen-endpoint")
+	return append(listening, nodeargs.Values(settings, "p2p-server-address")...)
 }

@@ -34,7 +34,8 @@ func TestJoinBlockLogAfterANewStride(t *testing.T) {
 			must[string](t)(l.JoinBlockLog())
 			log, index := must[[]byte](t)(os.ReadFile(l.log())), must[[]byte](t)(os.ReadFile(l.index()))
 			if !bytes.Equal(log, c.wantLog) || !bytes.Equal(index, c.wantIndex) {
-				t.Errorf("got %d bytes of log and the index %v, want %d and %v", len(log), index, len(c.wantLog), c.wantIndex)
+				t.Errorf("got %d bytes of log and the index %v, want %d and %v",
+					len(log), index, len(c.wantLog), c.wantIndex)
 			}
 		})
 	}

@@ -653,7 +653,8 @@ func TestArgumentsOfTheManager(t *testing.T) {
 
 func TestStaleProductionIsEnabledOnce(t *testing.T) {
 	for _, arg := range []string{"-e", "--enable-stale-production", "--enable-stale"} {
-		s := Supervisor{cfg: Config{ConfigDir: "c", DataDir: "d"}, program: Program{Args: []string{arg, "--max-clients=7"}}}
+		s := Supervisor{cfg: Config{ConfigDir: "c", DataDir: "d"}}
+		s.program.Args = []string{arg, "--max-clients=7"}
 		const want = "--config-dir c --data-dir d -e --pause-on-startup --max-clients=7"
 		if got := strings.Join(s.args(plan{}), " "); got != want {
 			t.Errorf("%s: got %s, want %s", arg, got, want)

@@ -63,8 +63,8 @@ func (u *Updater) recordEarlierStart(previous configuration) error {
 	})
 }
 
-// checkFolders refuses a configuration and version that would replace a folder of data by an empty one. The caller holds
-// u.mu, unless nothing is running yet.
+// checkFolders refuses a configuration and version that would replace a folder of data by an empty one. The caller
+// holds u.mu, unless nothing is running yet.
 func (u *Updater) checkFolders(c configuration, v version) error {
 	moves := u.lastStores().MovesTo(u.storesOf(c, v))
 	if len(moves) == 0 {

@@ -1,7 +1,6 @@
 package nodeupdate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -176,7 +175,10 @@ func (u *Updater) checkDisk() {
 		}
 	}
 	if err == nil {
-		err = cmp.Or(u.checkRemovedKeys(local), u.checkFolders(local, u.currentVersion()))
+		err = u.checkRemovedKeys(local)
+	}
+	if err == nil {
+		err = u.checkFolders(local, u.currentVersion())
 	}
 	if err == nil {
 		u.supplied.offered = b.BLSKeys
