@@ -20,7 +20,6 @@ var readsRaw = map[string]string{
 	"attach/keys.go":                        "gate.ParseKeys decodes",
 	"attach/record.go":                      "the record is ours",
 	"attach/untrusted.go":                   "the guard file and the drop-in are ours",
-	"backup/store/transport.go":             "it does not decode a CA bundle yet",
 	"cmd/roundtable/internal/setup/copy.go": "it copies bytes",
 	"internal/feature/alert/alert.go":       "the file is built in",
 	"kube/pod.go":                           "the kubelet writes the files",

@@ -47,6 +47,11 @@ func awsConfig(
 	if err != nil {
 		return cfg, err
 	}
+	decoded := new(decodedFiles)
+	defer decoded.close()
+	if err := creds.decode(decoded); err != nil {
+		return cfg, err
+	}
 	cfg, err = config.LoadDefaultConfig(ctx, func(l *config.LoadOptions) error {
 		l.Region = cmp.Or(q.Get("region"), env.get("AWS_REGION", "AWS_DEFAULT_REGION"))
 		l.SharedConfigProfile = cmp.Or(q.Get("profile"), creds.profile)
@@ -104,7 +109,7 @@ func awsConfig(
 			return cfg, err
 		}
 		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewWebIdentityRoleProvider(c, creds.role,
-			stscreds.IdentityTokenFile(creds.tokenFile),
+			identityTokenFile(creds.tokenFile),
 			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
 	if role != "" && !creds.keys { // access keys from Options.Env are used directly

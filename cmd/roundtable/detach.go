@@ -20,6 +20,7 @@ import (
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/security"
 )
 
@@ -58,7 +59,7 @@ deleted. The command is safe to rerun if interrupted.`,
 }
 
 func runDetach(ctx context.Context, con *console, o detachOptions) error {
-	home, err := filepath.Abs(o.home)
+	home, err := userpath.Abs(o.home)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/userpath"
 	"roundtable/security"
 )
 
@@ -44,7 +45,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err != nil {
 		return err
 	}
-	home, err := filepath.Abs(opts.Home)
+	home, err := userpath.Abs(opts.Home)
 	if err != nil {
 		return err
 	}
