@@ -17,6 +17,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/s3params"
 	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
@@ -278,6 +279,9 @@ func (c *Config) Missing() error {
 	}
 	for name, r := range b.Repositories {
 		at := repositoriesKey + "." + name + "."
+		if err := s3params.Check(r.URL); err != nil {
+			found.add(c, at+"url", "correct this parameter: the repository cannot be opened with it", "%v", err)
+		}
 		if before := len(found); r.EnvFile != "" {
 			c.checkReadable(&found, at+"env_file", r.EnvFile, true)
 			if _, err := store.ReadEnv(r.EnvFile); err != nil && len(found) == before {
