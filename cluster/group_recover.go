@@ -249,30 +249,7 @@ const copyTimeFormat = "20060102T150405.000Z"
 // copyFolder copies a folder's files durably. The copy gets its final name once it is complete.
 func copyFolder(from, to string) error {
 	part := to + ".part"
-	var folders []string
-	err := filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		target := filepath.Join(part, rel)
-		switch {
-		case d.IsDir():
-			folders = append(folders, target)
-			return os.MkdirAll(target, 0o700)
-		case d.Type().IsRegular():
-			return copyFile(path, target)
-		}
-		return nil
-	})
-	for _, f := range folders {
-		if err == nil {
-			err = durable.Sync(f)
-		}
-	}
+	err := copyTree(from, part)
 	if err == nil {
 		err = os.Rename(part, to)
 	}
@@ -280,6 +257,39 @@ func copyFolder(from, to string) error {
 		return errors.Join(err, os.RemoveAll(part))
 	}
 	return durable.Sync(filepath.Dir(to))
+}
+
+// copyTree follows symbolic links, because an operator may have moved the folder, or a part of it, to another disk. It
+// leaves out that disk's lost+found, which only root can read.
+func copyTree(from, to string) error {
+	info, err := os.Stat(from)
+	switch {
+	case err != nil:
+		return err
+	case info.Mode().IsRegular():
+		return copyFile(from, to)
+	case !info.IsDir():
+		return nil
+	}
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(to, 0o700); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		path := filepath.Join(from, entry.Name())
+		_, err := os.Stat(path)
+		leadsNowhere := errors.Is(err, fs.ErrNotExist)
+		if leadsNowhere || entry.Name() == "lost+found" {
+			continue
+		}
+		if err := copyTree(path, filepath.Join(to, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return durable.Sync(to)
 }
 
 func copyFile(from, to string) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -253,5 +255,51 @@ func TestLineage(t *testing.T) {
 	}
 	if len(recoveredGroup(twice, strings.Repeat("m", maxName/2))) > maxName {
 		t.Error("a recovered group's id is too long for a hello")
+	}
+}
+
+func TestRecoverCopiesAFolderOnAnotherDisk(t *testing.T) {
+	moveBehindLink := func(t *testing.T, path string) error {
+		moved := filepath.Join(t.TempDir(), "moved")
+		return errors.Join(os.Rename(path, moved), os.Symlink(moved, path))
+	}
+	for name, change := range map[string]func(t *testing.T, dir string) error{
+		"the folder is a link": moveBehindLink,
+		"the log is a link": func(t *testing.T, dir string) error {
+			return moveBehindLink(t, filepath.Join(dir, raftFile))
+		},
+		"the snapshots are behind a link": func(t *testing.T, dir string) error {
+			return moveBehindLink(t, filepath.Join(dir, "snapshots"))
+		},
+		"a link leads nowhere": func(_ *testing.T, dir string) error {
+			return os.Symlink("gone", filepath.Join(dir, "old"))
+		},
+		"the folder is a mount point": func(_ *testing.T, dir string) error {
+			return os.Mkdir(filepath.Join(dir, "lost+found"), 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := raftFolder(t, true)
+			if err := change(t, dir); err != nil {
+				t.Fatal(err)
+			}
+			r, err := OpenRecovery(dir, "m3")
+			if err != nil {
+				t.Fatal(err)
+			}
+			saved, err := r.Run(withoutTwo, "127.0.0.1:7070", recoverAt)
+			if err := errors.Join(err, r.Close()); err != nil {
+				t.Fatalf("got %v, want a recovery", err)
+			}
+			if log, err := os.Lstat(filepath.Join(saved, raftFile)); err != nil || !log.Mode().IsRegular() {
+				t.Errorf("got %v and %v, want a copy of the log", log, err)
+			}
+			if snapshots, err := os.ReadDir(filepath.Join(saved, "snapshots")); len(snapshots) == 0 {
+				t.Errorf("got no snapshot and %v, want a copy", err)
+			}
+			if _, err := os.Stat(filepath.Join(saved, "lost+found")); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("got %v, want no lost+found in the copy", err)
+			}
+		})
 	}
 }
