@@ -8,6 +8,7 @@ import (
 	"roundtable/clock/due"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jitter"
 )
 
 // NextDue returns a time-based plan's next due time after the given time, without jitter (see FiresAt). An interval
@@ -58,7 +59,24 @@ func newPlanError(problem string) error { return &PlanError{problem} }
 // FiresAt returns the earliest time at which a time-based plan fires: its due time plus its jitter. It is the same on
 // every leader.
 func FiresAt(p fsm.Plan) time.Time {
-	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, p.Jitter)) * time.Millisecond)
+	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, longestDelay(p))) * time.Millisecond)
+}
+
+// longestDelay returns the jitter of a plan's next run, in ms. If it could reach the run after that, half of the time
+// between them takes its place. A stored plan may have such a jitter, and so may a cron expression with uneven gaps.
+func longestDelay(p fsm.Plan) int64 {
+	interval := max(p.Every, int64(p.Blocks)*chain.SlotMillis)
+	if p.Cron != "" && p.Jitter > 0 {
+		following, err := NextDue(p, time.UnixMilli(p.Due))
+		if err != nil {
+			return p.Jitter // there is no later run
+		}
+		interval = following.UnixMilli() - p.Due
+	}
+	if jitter.TooLong(p.Jitter, interval, 0) {
+		return interval / 2
+	}
+	return p.Jitter
 }
 
 type planStatus struct {
@@ -73,7 +91,7 @@ type planStatus struct {
 // statusOfPlan returns a plan's status. head is needed for plans scheduled by blocks; 0 if unknown.
 func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
-		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
+		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), longestDelay(p)/chain.SlotMillis))
 		h := uint64(head)
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
 		d := planStatus{due: h >= fires && head != 0, overtaken: h >= next, dueText: fmt.Sprintf("block %d", p.DueBlock)}

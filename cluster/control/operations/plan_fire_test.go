@@ -496,3 +496,31 @@ func TestPlansTakeTurns(t *testing.T) {
 		t.Errorf("the order is %v, want %v", got, want)
 	}
 }
+
+func TestJitterNeverMakesAPlanSkipARun(t *testing.T) {
+	const hour = 3_600_000
+	for _, p := range []fsm.Plan{
+		{ID: "short", Every: hour, Jitter: hour / 3},
+		{ID: "long", Every: hour, Jitter: 2 * hour},
+		{ID: "uneven", Cron: "0 3,4 * * *", Jitter: 2 * hour},
+	} {
+		first, err := NextDue(p, testNow)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.Due = first.UnixMilli()
+		for range 200 {
+			status, err := statusOfPlan(p, FiresAt(p), 0)
+			if err != nil || !status.due || status.missed {
+				t.Fatalf("%s: got %+v and %v, want a run that is due and not missed", p.ID, status, err)
+			}
+			p.Due = status.next
+		}
+	}
+	for block := uint32(100); block < 20_000; block += 100 {
+		p := fsm.Plan{ID: "blocks", Blocks: 100, DueBlock: block, Jitter: hour}
+		if status, err := statusOfPlan(p, testNow, block+99); err != nil || !status.due {
+			t.Fatalf("block %d: got %+v and %v, want it due before the next run is", block, status, err)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jitter"
 	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
@@ -64,6 +65,9 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		}
 		if c.hold("plan fire") {
 			return control.HoldWait, errs
+		}
+		if jitter.TooLong(plan.Jitter, plan.Every, plan.Blocks) {
+			c.log.Warn("a plan's jitter "+jitter.Rule+", so half of the interval is used", "plan", id)
 		}
 		errs = errors.Join(errs, c.fire(ctx, *fire, now))
 		s, _ = c.cluster.View() // the next plan must see this operation, or it would be refused and back off

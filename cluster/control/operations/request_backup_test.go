@@ -213,3 +213,37 @@ func TestARestoreShortensAHistoryOnlyWithConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAStoredPlanKeepsAJitterBeyondItsInterval(t *testing.T) {
+	const hour = 3_600_000
+	m := memberWithRepository(t, nil)
+	stored := fsm.Plan{
+		ID: "old", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData, Repository: "main"},
+		Every: hour, Jitter: 2 * hour, Due: testNow.UnixMilli(),
+	}
+	if err := mustSet(t, m.group, fsm.PutPlan{Plan: stored}); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		change func(*fsm.Plan)
+		want   error
+	}{
+		"another setting changes": {func(p *fsm.Plan) { p.Tries = 2 }, nil},
+		"the jitter changes":      {func(p *fsm.Plan) { p.Jitter = hour }, fsm.ErrPlan},
+		"the interval changes":    {func(p *fsm.Plan) { p.Every = hour / 2 }, fsm.ErrPlan},
+		"a new plan":              {func(p *fsm.Plan) { p.ID = "new" }, fsm.ErrPlan},
+		"a new plan by blocks": {func(p *fsm.Plan) {
+			*p = fsm.Plan{ID: "blocks", Name: p.Name, Task: p.Task, Blocks: 100, Jitter: 50_000}
+		}, fsm.ErrPlan},
+		"a shorter jitter": {func(p *fsm.Plan) {
+			p.ID = "short"
+			p.Jitter = hour - 1
+		}, nil},
+	} {
+		p := stored
+		c.change(&p)
+		if _, err := m.PutPlan(t.Context(), p); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jitter"
 )
 
 // PutPlan adds or changes a plan and returns it with its next due time. A plan with an unchanged schedule keeps its due
@@ -24,6 +25,11 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if s.Understood(fsm.PutPlan{Plan: fsm.Plan{NoRetry: true}}) != nil {
 		p.NoRetry = false // older members have no default retry to disable
 	}
+	sameSchedule := known && old.Every == p.Every && old.Cron == p.Cron && old.Blocks == p.Blocks
+	keepsJitter := sameSchedule && old.Jitter == p.Jitter
+	if !keepsJitter && jitter.TooLong(p.Jitter, p.Every, p.Blocks) {
+		return p, control.Refuse(fsm.ErrPlan, "the jitter "+jitter.Rule, "lower --jitter (API: jitter)")
+	}
 	alreadyChecked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
 		old.Task.Repository == p.Task.Repository && old.Task.Downtime == p.Task.Downtime
 	if !alreadyChecked && p.Name == fsm.KindBackup && !p.Task.Downtime {
@@ -33,7 +39,7 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	}
 	switch {
 	case p.Due != 0 || p.DueBlock != 0: // set by the caller
-	case known && !old.Disabled && old.Every == p.Every && old.Cron == p.Cron && old.Blocks == p.Blocks:
+	case sameSchedule && !old.Disabled:
 		p.Due, p.DueBlock = old.Due, old.DueBlock
 	default:
 		var err error

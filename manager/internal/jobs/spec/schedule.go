@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/chain"
 	"roundtable/clock/due"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jitter"
 )
 
 // events lists the history events that can trigger a job. Job events cannot; use `follows` for those.
@@ -47,8 +47,8 @@ func readSchedule(root table, s *fsm.JobSpec) {
 			root.refuse("only applies to a time-based or block-based schedule", "jitter")
 		}
 	}
-	if period := max(s.When.Every, int64(s.When.Blocks)*chain.SlotMillis); period > 0 && s.Jitter >= period {
-		root.fail("jitter", "lower it", "must be shorter than the interval between runs")
+	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) {
+		root.fail("jitter", "lower it", jitter.Rule)
 	}
 }
 
