@@ -36,7 +36,7 @@ func (r *Record) detachSummary(keep bool) []string {
 		return []string{starts, "If the old node can sign, the cluster must yield production first."}
 	case r.Produced:
 		return []string{
-			"The cluster stops producing after our window.", r.Member + " is stopped.",
+			"The cluster stops producing, after our window if we have one.", r.Member + " is stopped.",
 			old + " starts with its old configuration and produces.",
 			"No block is signed until nodeos has stopped and started, which takes minutes with a large state: " +
 				"each window that passes costs 12 slots.",

@@ -42,6 +42,11 @@ func recoveryWaitReason(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
 	}
+	if fence.HasNoTurns(s.Round.Schedule, s.Cluster.Ours) {
+		return fmt.Sprintf("after the recovery, an account outside the schedule gets no lease by itself; "+
+			"make sure that the lost members are still off, then run at %s or later: roundtable takeover",
+			chain.Clock(RecoveredFrom(s).UnixMilli()))
+	}
 	return fmt.Sprintf("after the recovery, production starts automatically once one of our windows has stayed empty, "+
 		"at %s at the earliest",
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
@@ -101,6 +106,10 @@ func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) strin
 	}
 	if _, _, seen := m.seenBlocks.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
 		return ""
+	}
+	if fence.HasNoTurns(n.Schedule, s.Cluster.Ours) {
+		return why + ", which no block can show outside the schedule, so it would miss slots once voted in; " +
+			"if that is ruled out: roundtable takeover"
 	}
 	return why + ", so it waits for up to two of our windows to stay empty; if that is ruled out: roundtable takeover"
 }

@@ -159,3 +159,18 @@ func TestAClockAtItsStartSeesNoLostLease(t *testing.T) {
 		t.Errorf("got %q, want no wait", lostLeaseReason(c.s, c.peers, 5))
 	}
 }
+
+func TestTheWaitAfterARecoveryNamesAWindowOnlyIfThereIsOne(t *testing.T) {
+	votedOut := func(c *scene) { c.s.Round.Schedule = []string{"x", "y", "z"} }
+	rows[string]{
+		"in the schedule":      {amongOthers, "starts automatically once one of our windows"},
+		"an unknown schedule":  {noSchedule, "starts automatically once one of our windows"},
+		"outside the schedule": {votedOut, "or later: roundtable takeover"},
+	}.check(t, recovered, func(c *scene) string { return recoveryWaitReason(c.s, c.slot) })
+	rows[string]{
+		"in the schedule":      {amongOthers, "waits for up to two of our windows"},
+		"outside the schedule": {votedOut, "would miss slots once voted in"},
+	}.check(t, recovered, func(c *scene) string {
+		return c.turnWaitReason(c.s, NodeView{Schedule: c.s.Round.Schedule}, 300)
+	})
+}

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -60,15 +61,15 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 	if s.Yielded == nil || len(schedule) == 0 || now < countDelaySlots+chain.WindowSlots {
 		return 0, false
 	}
-	first = (now - countDelaySlots).WindowFirst() - chain.WindowSlots
-	for range schedule {
-		if first < s.Yielded.From {
-			return 0, false
-		}
-		if s.Cluster.Ours(schedule[first.Owner(len(schedule))]) {
-			break
-		}
-		first -= chain.WindowSlots
+	first, scheduled := lastFinishedWindow(s, now)
+	if !scheduled {
+		return 0, false
+	}
+	if first < scheduleKnownSince(s) { // that window may have been another producer's
+		return neglectedByCount(s, now)
+	}
+	if first < s.Yielded.From {
+		return 0, false
 	}
 	// If our nodes are behind, they have not seen the window. But if every slot is ours, an idle outside node halts the
 	// chain.
@@ -77,4 +78,41 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 	}
 	newest, _ := foreignBlock(s, peers, now) // slot 0 if there is none
 	return first, newest.Slot < first
+}
+
+// lastFinishedWindow returns the first slot of our last window that can be counted, according to the present schedule;
+// false if there is none.
+func lastFinishedWindow(s *fsm.State, now chain.Slot) (chain.Slot, bool) {
+	first := (now - countDelaySlots).WindowFirst()
+	for range s.Round.Schedule {
+		if first < chain.WindowSlots {
+			break
+		}
+		first -= chain.WindowSlots
+		if ours(s, first) {
+			return first, true
+		}
+	}
+	return 0, false
+}
+
+// scheduleKnownSince returns the slot in which the state got its schedule; 0 if the history does not reach that far.
+func scheduleKnownSince(s *fsm.State) chain.Slot {
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == "round.schedule" {
+			return chain.SlotAt(e.At)
+		}
+	}
+	return 0
+}
+
+// neglectedByCount is Neglected for the round after a change of the schedule. It judges the last window that was
+// counted, unless that is from an earlier time in the schedule.
+func neglectedByCount(s *fsm.State, now chain.Slot) (first chain.Slot, ok bool) {
+	if len(s.Round.Windows) == 0 {
+		return 0, false
+	}
+	last := s.Round.Windows[len(s.Round.Windows)-1]
+	recent := last.First.WindowLast()+2*roundSlots(s.Round.Schedule)+countDelaySlots >= now
+	return last.First, recent && last.First >= s.Yielded.From && last.Signed == 0
 }

@@ -20,6 +20,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/feature/fence"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/manager"
 )
@@ -56,7 +57,8 @@ removes the lost members. No member may then sign a slot that a lost member may 
 no job sends an action that they may have sent. The command is safe to rerun if interrupted.
 
 Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
-to three rounds after the recovery, once a window of your producer has stayed empty.
+to three rounds after the recovery, once a window of your producer has stayed empty. If your
+producer is not in the schedule, run "roundtable takeover" instead of waiting.
 
 Then bring the lost members back. On each one, stop the manager, rename DIR/raft and start the
 manager again. It joins as a new member. For the founder, first set manager.join in its config.toml.`,
@@ -344,6 +346,15 @@ func confirmOff(con *console, lost, off []string, relays bool) error {
 	return nil
 }
 
+// describeFence says what else the recovered cluster needs before it signs.
+func describeFence(s *fsm.State) string {
+	if fence.HasNoTurns(s.Round.Schedule, s.Cluster.Ours) {
+		return "The account is not in the schedule. After that time, make sure that the lost members are still off, " +
+			"and run `roundtable takeover` here. Otherwise you will miss slots when you are voted in."
+	}
+	return "Signing also waits until one of our windows has stayed empty, which can take two more rounds."
+}
+
 func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lost []string) {
 	s := r.Found().State
 	first := control.RecoveredFrom(s)
@@ -352,7 +363,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
 	if !s.Cluster.NoProducer {
 		con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
-		con.out.Line("  Signing also waits until one of our windows has stayed empty, which can take two more rounds.")
+		con.out.Line("  %s", describeFence(s))
 	}
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)

@@ -2,7 +2,11 @@
 // only the chain. docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
 package fence
 
-import "roundtable/chain"
+import (
+	"slices"
+
+	"roundtable/chain"
+)
 
 // Side is one of those groups: the recovered member's (Survivor) or the original one.
 type Side int
@@ -54,4 +58,10 @@ func latestWindow(c Chain, before chain.Slot) (first chain.Slot, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// HasNoTurns reports whether a schedule is known to have no window of ours. Neither side then gets a turn, and none may:
+// the other one could hold a lease, and no block would show it.
+func HasNoTurns(schedule []string, ours func(string) bool) bool {
+	return len(schedule) > 0 && !slices.ContainsFunc(schedule, ours)
 }

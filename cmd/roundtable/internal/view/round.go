@@ -78,7 +78,10 @@ func missedEarlier(r wire.Round) string {
 	if r.UnconfirmedSince != "" {
 		gaps += "; our blocks since " + DateTime(r.UnconfirmedSince) + " are UNCONFIRMED"
 	}
+	unscheduled := r.Now != nil && r.Next == nil
 	switch counted := countedText(r); {
+	case counted == "" && since == "" && gaps == "" && unscheduled:
+		return "nothing to count outside the schedule"
 	case counted == "" && since == "" && gaps == "":
 		return "none of our windows has been counted yet"
 	case counted == "":

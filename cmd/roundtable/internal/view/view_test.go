@@ -14,6 +14,7 @@ func TestMissedLineReportsUncountedPeriods(t *testing.T) {
 	day := wire.Total{Due: 24, Signed: 24}
 	for want, r := range map[string]wire.Round{
 		"none of our windows has been counted yet": {},
+		"nothing to count outside the schedule":    {Now: &wire.Turn{Producer: "other"}},
 		"not counted since " + DateTime(morning):   {Uncounted: []wire.Uncounted{{Since: morning}}},
 		"not counted since " + DateTime(morning) + "; before that, none of 24 slots in the last 24 h": {
 			Day: day, Uncounted: []wire.Uncounted{{Since: morning}},
