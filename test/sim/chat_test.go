@@ -33,6 +33,9 @@ func (w *world) openChat(dir string) (*chat, error) {
 	c := &chat{file: conf.Notify.OnEvent + ".txt", ended: make(chan error, 1)}
 	snapshots := status.Rule{Check: func(s *status.Snapshot, to *status.Alerts) {
 		for _, o := range w.members {
+			if o.slow == nil { // only a node with a profile takes snapshots
+				continue
+			}
 			snapshotalert.Member{
 				ID: o.id, Snapshots: slowVault{slow: o.slow}.LocalSnapshots(), Waits: o.operations.SnapshotReason(),
 				Backup: conf.Backup,

@@ -17,7 +17,8 @@ func TestTheFenceWhileVotedOut(t *testing.T) {
 			recoveryScenario(t, 3, func(w *world, survivor *member, old []*member) error {
 				const round = 3 * chain.WindowSlots
 				from := (chain.SlotAt(time.Now().UnixMilli())/round+1)*round - chain.WindowSlots
-				w.peers.votedOut.Store(&[2]chain.Slot{from, from + rounds*round})
+				w.peers.elect(from)
+				w.peers.elect(from + rounds*round)
 				w.later(30*time.Second, func() error { return w.startAll(old...) })
 				return errors.Join(w.start(survivor), w.pass(4*time.Minute))
 			})

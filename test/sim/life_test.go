@@ -72,6 +72,13 @@ func (w *world) start(m *member) error {
 		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, FixedLease: w.sched.Fixed}
 		conf.First.Slots = cmp.Or(w.sched.Slots, fsm.DefaultSlots)
 	}
+	if w.relays {
+		conf.Record.Relay = true
+		conf.Record.Fence = ""
+		conf.First = fsm.Cluster{Name: "sim", NoProducer: true, Slots: fsm.DefaultSlots}
+		conf.Gate = nil
+		ops.Gate = nil
+	}
 	var err error
 	if m.manager, err = wiring.NewControl(conf); err != nil {
 		return err

@@ -21,22 +21,28 @@ func recoveryScenario(t *testing.T, producers int, story func(w *world, survivor
 	onDisk := func(w *world) { w.members[2].config.Dir, w.members[2].config.Stores = dir, cluster.Stores{} }
 	preparedScenario(t, producers, onDisk, func(w *world) error {
 		survivor, old := w.members[2], w.members[:2]
-		if err := w.killAll(w.members...); err != nil {
-			return err
-		}
-		r, err := cluster.OpenRecovery(dir, survivor.id)
-		if err != nil {
-			return err
-		}
-		now := time.Now().UnixMilli()
-		how := fsm.Recovery{By: survivor.id, Lost: []string{"m1", "m2"}, At: now, Beyond: chain.SlotAt(now) + fsm.MaxLease}
-		_, err = r.Run(how, survivor.config.RaftBind, time.Now())
-		if err = errors.Join(err, r.Close()); err != nil {
+		if err := w.recoverLastMember(); err != nil {
 			return err
 		}
 		w.hub.Isolate(survivor.id)
 		return story(w, survivor, old)
 	})
+}
+
+// recoverLastMember kills all members, and recovers m3, which must have a raft folder, without the others.
+func (w *world) recoverLastMember() error {
+	survivor := w.members[2]
+	if err := w.killAll(w.members...); err != nil {
+		return err
+	}
+	r, err := cluster.OpenRecovery(survivor.config.Dir, survivor.id)
+	if err != nil {
+		return err
+	}
+	now := time.Now().UnixMilli()
+	how := fsm.Recovery{By: survivor.id, Lost: []string{"m1", "m2"}, At: now, Beyond: chain.SlotAt(now) + fsm.MaxLease}
+	_, err = r.Run(how, survivor.config.RaftBind, time.Now())
+	return errors.Join(err, r.Close())
 }
 
 // TestOneSideSignsAfterARecovery starts the lost members again, together and with their old data. Whenever they and the
