@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -65,7 +64,7 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 	if !scheduled {
 		return 0, false
 	}
-	if first < scheduleKnownSince(s) { // that window may have been another producer's
+	if first < lastScheduleChange(s) { // that window may have been another producer's
 		return neglectedByCount(s, now)
 	}
 	if first < s.Yielded.From {
@@ -96,14 +95,20 @@ func lastFinishedWindow(s *fsm.State, now chain.Slot) (chain.Slot, bool) {
 	return 0, false
 }
 
-// scheduleKnownSince returns the slot in which the state got its schedule; 0 if the history does not reach that far.
-func scheduleKnownSince(s *fsm.State) chain.Slot {
-	for _, e := range slices.Backward(s.History) {
-		if e.Kind == "round.schedule" {
-			return chain.SlotAt(e.At)
+// lastScheduleChange returns the slot in which the state's schedule replaced another; 0 if the history shows no change.
+func lastScheduleChange(s *fsm.State) (slot chain.Slot) {
+	_, complete := s.Recent()
+	hasPredecessor := !complete
+	for _, e := range s.History {
+		if e.Kind != "round.schedule" {
+			continue
 		}
+		if hasPredecessor {
+			slot = chain.SlotAt(e.At)
+		}
+		hasPredecessor = true
 	}
-	return 0
+	return slot
 }
 
 // neglectedByCount is Neglected for the round after a change of the schedule. It judges the last window that was

@@ -92,7 +92,7 @@ func TestNeglectAfterAChangeOfTheSchedule(t *testing.T) {
 		}
 	}
 	changed := func(c *scene) {
-		c.s.History = append(c.s.History, fsm.Event{Kind: "round.schedule", At: chain.Slot(996).UnixMilli()})
+		c.s.History = []fsm.Event{{Kind: "round.schedule"}, {Kind: "round.schedule", At: chain.Slot(996).UnixMilli()}}
 	}
 	rows[chain.Slot]{
 		"voted in for the first time":    {unchanged, 0},
