@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,8 +20,7 @@ import (
 const (
 	earlyUptime = 10 * time.Minute
 	maxGrowth   = 1.2
-	// usageRounds is how many rounds are measured. The cheapest counts, since other load can only add to a figure.
-	usageRounds = 5
+	usageRounds = 9
 )
 
 // lastingState is a state in which a cluster may stay for days.
@@ -93,8 +93,8 @@ func (u usage) String() string {
 	return fmt.Sprintf("%d µs and %d allocations per slot, %d KiB", u.cpu.Microseconds(), u.allocations, u.heap>>10)
 }
 
-// TestNoCostGrowsWithUptime compares a cluster after ten minutes and 20 minutes later, by counts. ROUNDTABLE_UPTIME,
-// such as 24h, replaces the 20 minutes, and makes it a benchmark that judges CPU time too.
+// TestNoCostGrowsWithUptime compares a cluster that has run for ten minutes with one that is 20 minutes older, by
+// counts. ROUNDTABLE_UPTIME, such as 24h, replaces the 20 minutes, and makes it a benchmark that judges CPU time too.
 func TestNoCostGrowsWithUptime(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs of the controllers")
@@ -122,87 +122,127 @@ func TestNoCostGrowsWithUptime(t *testing.T) {
 	}
 }
 
-// measure runs three members, one of which also evaluates alerts and sends notifications, among 21 producers.
+// measure lets a young and an old cluster take turns, round by round, so that other load on the machine slows both
+// alike. It returns the medians.
 func (state lastingState) measure(t *testing.T, later time.Duration) (early, late usage) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	dir := t.TempDir()
-	before := liveHeap()
-	var err error
-	bubble(t, func() {
-		s := apart(4 * time.Millisecond)
-		s.Seed = 1
-		s.Producers = 21
-		s.Savanna = true
-		w := makeWorld(s, func(w *world) {
-			w.history.off = true
-			for _, m := range w.members { // the raft log is in the heap here, and on the disk in a manager
-				m.config.SnapshotThreshold = 256
-				m.config.TrailingLogs = 32
-			}
-			if state.prepare != nil {
-				state.prepare(w)
-			}
-		})
-		early, late, err = state.live(w, dir, later)
-		err = errors.Join(err, w.safe(), w.close())
-		err = errors.Join(err, w.fatal)
-	})
-	if err != nil {
+	old := state.age(t, earlyUptime+later)
+	young := state.age(t, earlyUptime)
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	for range usageRounds {
+		young.runRound()
+		old.runRound()
+	}
+	if err := errors.Join(young.close(), old.close()); err != nil {
 		t.Fatal(err)
 	}
-	early.heap = (early.heap - before) / 3
-	late.heap = (late.heap - before) / 3
-	return early, late
+	return young.median(), old.median()
 }
 
-func (state lastingState) live(w *world, dir string, later time.Duration) (early, late usage, err error) {
+// agedCluster has three members among 21 producers, and one of them evaluates alerts and sends notifications. Its
+// virtual time stands still while it waits for a turn, because the channels are from outside its bubble.
+type agedCluster struct {
+	turns  chan struct{} // each lets a round pass; closed to end the cluster
+	parked chan struct{} // signals the end of a turn; closed when the cluster has ended
+
+	heap   uint64
+	rounds []usage
+	err    error
+}
+
+func (state lastingState) age(t *testing.T, uptime time.Duration) *agedCluster {
+	c := &agedCluster{turns: make(chan struct{}, usageRounds), parked: make(chan struct{})}
+	dir := t.TempDir()
+	before := liveHeap()
+	go func() {
+		defer close(c.parked)
+		bubble(t, func() {
+			w := state.makeWorld()
+			c.err = errors.Join(c.live(w, state, dir, uptime), w.safe(), w.close())
+			c.err = errors.Join(c.err, w.fatal)
+		})
+	}()
+	<-c.parked
+	c.heap = (liveHeap() - before) / 3
+	return c
+}
+
+func (state lastingState) makeWorld() *world {
+	s := apart(4 * time.Millisecond)
+	s.Seed = 1
+	s.Producers = 21
+	s.Savanna = true
+	return makeWorld(s, func(w *world) {
+		w.history.off = true
+		for _, m := range w.members { // the raft log is in the heap here, and on the disk in a manager
+			m.config.SnapshotThreshold = 256
+			m.config.TrailingLogs = 32
+		}
+		if state.prepare != nil {
+			state.prepare(w)
+		}
+	})
+}
+
+func (c *agedCluster) live(w *world, state lastingState, dir string, uptime time.Duration) error {
 	started := time.Now()
 	if err := errors.Join(w.startAll(w.members...), w.pass(warmUp)); err != nil {
-		return early, late, err
+		return err
 	}
 	if state.enter != nil {
 		if err := state.enter(w); err != nil {
-			return early, late, err
+			return err
 		}
 	}
 	chat, err := w.openChat(dir)
 	if err != nil {
-		return early, late, err
+		return err
 	}
-	usageAt := func(uptime time.Duration) usage {
-		w.idle(time.Until(started.Add(uptime)))
-		if !state.holds(w.newest()) {
-			w.fail(fmt.Errorf("the cluster has left its state after %s: %+v", uptime, w.newest()))
-		}
-		return w.measureUsage()
+	w.idle(time.Until(started.Add(uptime)))
+	if !state.holds(w.newest()) {
+		w.fail(fmt.Errorf("the cluster has left its state after %s: %+v", uptime, w.newest()))
 	}
-	early = usageAt(earlyUptime)
-	late = usageAt(earlyUptime + later)
-	return early, late, chat.close(&dayResult{})
+	c.parked <- struct{}{}
+	for range c.turns {
+		c.rounds = append(c.rounds, w.measureRound())
+		w.forget()
+		c.parked <- struct{}{}
+	}
+	return chat.close(&dayResult{})
 }
 
-// measureUsage lets usageRounds pass. The heap is that of the whole process.
-func (w *world) measureUsage() (least usage) {
-	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+func (c *agedCluster) runRound() {
+	c.turns <- struct{}{}
+	<-c.parked
+}
+
+func (c *agedCluster) close() error {
+	close(c.turns)
+	<-c.parked
+	return c.err
+}
+
+func (c *agedCluster) median() usage {
+	u := usage{heap: c.heap}
+	middle := len(c.rounds) / 2
+	slices.SortFunc(c.rounds, func(a, b usage) int { return cmp.Compare(a.cpu, b.cpu) })
+	u.cpu = c.rounds[middle].cpu
+	slices.SortFunc(c.rounds, func(a, b usage) int { return cmp.Compare(a.allocations, b.allocations) })
+	u.allocations = c.rounds[middle].allocations
+	return u
+}
+
+// measureRound lets a round pass, and returns its usage without the heap.
+func (w *world) measureRound() usage {
+	runtime.GC()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	began := cpuTime()
+	time.Sleep(w.roundTime())
+	cpu := cpuTime() - began
+	runtime.ReadMemStats(&after)
 	shares := uint64(w.peers.round()) * uint64(len(w.members))
-	for i := range usageRounds {
-		w.forget()
-		heap := liveHeap()
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		began := cpuTime()
-		time.Sleep(w.roundTime())
-		cpu := cpuTime() - began
-		runtime.ReadMemStats(&after)
-		u := usage{cpu: cpu / time.Duration(shares), allocations: (after.Mallocs - before.Mallocs) / shares, heap: heap}
-		if i == 0 {
-			least = u
-		}
-		least.cpu = min(least.cpu, u.cpu)
-		least.allocations = min(least.allocations, u.allocations)
-		least.heap = min(least.heap, u.heap)
-	}
-	return least
+	return usage{cpu: cpu / time.Duration(shares), allocations: (after.Mallocs - before.Mallocs) / shares}
 }
 
 func liveHeap() uint64 {
