@@ -48,8 +48,9 @@ func relatedKinds(name string) []string {
 func (s *State) Incident(name, subject string) Event {
 	kinds := relatedKinds(name)
 	for i := len(s.History) - 1; i >= 0; i-- {
-		if e := s.History[i]; e.Subject == subject && slices.Contains(kinds, e.Kind) {
-			return e
+		e := &s.History[i] // not copied, since controllers ask several times a slot
+		if slices.Contains(kinds, e.Kind) && e.Subject == subject {
+			return *e
 		}
 	}
 	return Event{}

@@ -53,7 +53,8 @@ func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
 		return nil, errors.New("status: a function that reads snapshots is required")
 	}
 	headTimes := &lastHeadTimes{}
-	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, headTimes) }}
+	known := &incidentCache{}
+	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, headTimes, known) }}
 	for _, t := range alert.Types() {
 		builtin.Types = append(builtin.Types, builtinType(t))
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"roundtable/api/internal/format"
@@ -52,11 +51,11 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 }
 
 // checkMissedSlots reports the last hour's missed slots. Routine losses are only informational.
-func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
+func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 	var due, missed, burst, atStart, atEnd int
 	var first, last int64                  // start times of the first and last windows with misses
 	series := map[string]slotloss.Series{} // by producer
-	history := sync.OnceValue(func() []*incident { return incidents(s.State.History, s.Now.UnixMilli()) })
+	history := func() []*incident { return known.of(s.State.History) }
 	urgent, ongoing := false, false
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()

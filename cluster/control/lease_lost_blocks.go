@@ -2,8 +2,10 @@ package control
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -64,11 +66,27 @@ func lossyWindows(s *fsm.State) (list []fsm.Window) {
 func recentLosses(s *fsm.State) map[string]int {
 	lost := map[string]int{}
 	for _, w := range lossyWindows(s) {
-		for _, l := range append(slices.Clip(s.Past), s.Lease) {
+		for l := range leasesDuring(s, w) {
 			lost[l.Holder] = max(lost[l.Holder], lostSlots(w, l))
 		}
 	}
 	return lost
+}
+
+// leasesDuring yields the leases that have a slot in a window. Leases never overlap, so they are in order.
+func leasesDuring(s *fsm.State, w fsm.Window) iter.Seq[fsm.Lease] {
+	return func(yield func(fsm.Lease) bool) {
+		end := w.First.WindowLast()
+		oldest := sort.Search(len(s.Past), func(i int) bool { return s.Past[i].Last >= w.First })
+		for _, l := range s.Past[oldest:] {
+			if l.First > end || !yield(l) {
+				return
+			}
+		}
+		if s.Lease.First <= end && s.Lease.Last >= w.First {
+			yield(s.Lease)
+		}
+	}
 }
 
 // faultIsShared reports whether all members seem to share the fault: the leases that lost slots outnumber the members.
