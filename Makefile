@@ -7,7 +7,7 @@ LINT_VER    := v2.16.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build install bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-backup-busy bench-proxy bench-signing bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
+.PHONY: all build install bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-backup-busy bench-proxy bench-signing bench-jobs bench-standby bench-uptime bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -199,6 +199,15 @@ bench-signing: build
 bench-jobs: build
 	go build -o bin/bench-jobs ./test/bench/jobs
 	bin/bench-jobs $(BENCH_JOBS)
+
+# The holder of an account outside the schedule, on real processes. An hour, or BENCH_STANDBY="-minutes 5".
+bench-standby: build
+	go build -o bin/bench-standby ./test/bench/standby
+	bin/bench-standby $(BENCH_STANDBY)
+
+# A member's CPU time and heap after ten minutes and a simulated day later, in six states: 15 minutes of one core.
+bench-uptime:
+	ROUNDTABLE_UPTIME=24h go test -count=1 -timeout 0 -v -run TestNoCostGrowsWithUptime ./test/sim
 
 # The reader's decoder on a recording and on one ten times as large, then the delay from nodeos to a client.
 # RECORDING=FILE replaces the project's own recording; it may be compressed with gzip or zstd.
