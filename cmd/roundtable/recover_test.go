@@ -173,6 +173,20 @@ func TestRecoverWithoutASigner(t *testing.T) {
 	}
 }
 
+func TestRecoverAsksForATakeoverOnlyOutsideTheSchedule(t *testing.T) {
+	for want, schedule := range map[string][]string{
+		"until one of our windows has stayed empty": {"bp", "other"},
+		"run `roundtable takeover` here":            {"other"},
+	} {
+		s := fsm.New()
+		s.Cluster.Producers = []string{"bp"}
+		s.Round.Schedule = schedule
+		if got := describeFence(s); !strings.Contains(got, want) {
+			t.Errorf("schedule %v: got %q, want it to contain %q", schedule, got, want)
+		}
+	}
+}
+
 // TestRecoverRejectsASlowClock: a clock that is behind the log is rejected, because it would put the fence too early.
 func TestRecoverRejectsASlowClock(t *testing.T) {
 	home := survivorHome(t)
