@@ -8,6 +8,7 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 )
 
@@ -66,18 +67,24 @@ func (u *Updater) recordEarlierStart(previous configuration) error {
 // checkFolders refuses a configuration and version that would replace a folder of data by an empty one. The caller
 // holds u.mu, unless nothing is running yet.
 func (u *Updater) checkFolders(c configuration, v version) error {
-	moves := u.lastStores().MovesTo(u.storesOf(c, v))
+	last, next := u.lastStores(), u.storesOf(c, v)
+	moves := last.MovesTo(next)
 	if len(moves) == 0 {
 		return nil
 	}
 	first := moves[0]
+	oldData, newData := last["data-dir"], next["data-dir"]
+	if nodedirs.Within(first.From, oldData) && !fsutil.SamePath(oldData, newData) {
+		first = nodedirs.Move{Option: "node.data_dir", What: first.What, From: oldData, To: newData}
+		moves = moves[:1]
+	}
 	advice := "stop the service, move the files there, and start it again; to do without them, delete them"
 	for _, other := range moves[1:] {
 		advice += "; likewise for " + other.Option
 	}
 	return &node.ConfigError{
 		Key:  first.Option,
-		Text: fmt.Sprintf("the node would leave its %s in %s, and use the empty %s", first.What, first.From, first.To),
+		Text: fmt.Sprintf("the node would leave its %s in %s, and use %s instead", first.What, first.From, first.To),
 		Hint: advice,
 	}
 }

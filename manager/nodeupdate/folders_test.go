@@ -115,7 +115,11 @@ func TestEverySourceOfAFolderIsChecked(t *testing.T) {
 			return errors.New(r.prepare().problem)
 		},
 	} {
-		t.Run(name, func(t *testing.T) { wantRefusal(t, change(newRigWithData(t)), "blocks-dir") })
+		option := "blocks-dir"
+		if strings.HasPrefix(name, "node.data_dir") {
+			option = "node.data_dir"
+		}
+		t.Run(name, func(t *testing.T) { wantRefusal(t, change(newRigWithData(t)), option) })
 	}
 }
 

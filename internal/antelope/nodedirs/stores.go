@@ -37,6 +37,7 @@ var storeKinds = []storeKind{
 // Stores returns the node's folders of data, without those of plugins that are off.
 func (d Dirs) Stores() Stores {
 	stores := Stores{
+		"data-dir":            d.Data, // only the base of the others
 		"blocks-dir":          d.Blocks,
 		"blocks-retained-dir": d.RetainedBlocks,
 		"state-dir":           d.State,
