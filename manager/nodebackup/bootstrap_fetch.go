@@ -71,10 +71,15 @@ func (s *starter) fetchInitial(
 	return data, err
 }
 
-// dropFetched deletes what attempts to bootstrap have left in the staging folder, except the given folders and the one
+// dropFetched deletes what attempts to bootstrap have left behind, except the given folders and the one
 // that an uncommitted swap uses. No such attempt may be running.
 func (s *starter) dropFetched(keep ...string) {
-	swap, _ := s.data.Unsettled()
+	swap, unsettled := s.data.Unsettled()
+	if !unsettled { // a restore may be writing it
+		if err := s.data.DropPartialBootSnapshot(); err != nil {
+			s.log.Warn("cannot delete an unused download", logkey.Err, err)
+		}
+	}
 	for _, name := range nodedata.Subfolders(s.paths.Data(nodedata.StagingFolder)) {
 		path := s.paths.Data(nodedata.StagingFolder, name)
 		ofBootstrap := name == downloadFolder || name == bootstrapFolder || strings.HasPrefix(name, bootstrapFolder+"-")

@@ -66,8 +66,12 @@ func TestWhatAnAbandonedSourceLeftIsDeleted(t *testing.T) {
 		files.Write(t, filepath.Join(staging, folder, "part"), "half of the blocks")
 	}
 	want := []string{files.Write(t, filepath.Join(staging, dataID, "part"), "belongs to a restore")}
+	part := files.Write(t, filepath.Join(r.Cfg.Node.DataDir, "snapshots", "local", "bootstrap.bin.part"), "half")
 	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: snapshot}
 	r.begins()
+	if files.Exists(t, part) {
+		t.Errorf("got %s, want it removed", part)
+	}
 	if got := filesIn(staging); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -34,8 +34,8 @@ func (s *starter) checkBootstrapBackup(id string) error {
 	return nil
 }
 
-// checkSameChain refuses to replace the node's data with a snapshot of another chain than the cluster's. If the cluster's
-// state stays unknown, the local snapshots tell the chain.
+// checkSameChain refuses to replace the node's data with a snapshot of another chain than the cluster's. If the
+// cluster's state stays unknown, the local snapshots tell the chain.
 func (s *starter) checkSameChain(data initialData) error {
 	local := s.paths.SnapshotChain()
 	if local == "" || snapshotfile.OfOtherChain(data.snapshot, local) {

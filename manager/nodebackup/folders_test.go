@@ -56,6 +56,50 @@ func TestANewMemberIsFilledIntoTheFoldersOfItsTemplate(t *testing.T) {
 	}
 }
 
+// The data folder is a link, which ".." leaves, and the strides and the state are on another file system.
+func TestANodeWithScatteredFoldersIsRestoredAndRebuilt(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t)
+	strides, state := filepath.Join(t.TempDir(), "strides"), filepath.Join(t.TempDir(), "state")
+	elsewhere(t, r.Cfg.Node.DataDir, false)
+	elsewhere(t, strides, true)
+	elsewhere(t, state, true)
+	r.Template(fmt.Sprintf("blocks-dir = ../blocks\nsnapshots-dir = ../snapshots\nstate-dir = %s\n"+
+		"blocks-log-stride = 3\nblocks-retained-dir = %s\n", state, strides))
+	expect := func(when string, head uint32) {
+		t.Helper()
+		c, err := r.Supervisor.Layout().Holds()
+		if got := r.head(0).HeadNum; err != nil || got < head || c.First != 1 {
+			t.Fatalf("%s: got head %d and a log from block %d (%v), want %d and 1", when, got, c.First, err, head)
+		}
+	}
+	r.Up()
+	r.Produce()
+	r.head(8)
+	data := r.backUp(task(1, fsm.KindBackup, fsm.CopiesData, dataID))
+	r.Produce()
+	r.head(data.Head + 4)
+	shot := r.backUp(task(2, fsm.KindBackup, fsm.CopiesSnapshot, shotID))
+
+	pid := r.Supervisor.Status().PID
+	r.Supervisor.Kill()
+	r.comesBack(pid)
+	expect("after a crash", shot.Head)
+
+	restore := task(3, fsm.KindRestore, "", dataID)
+	if err := r.runner.Fetch(t.Context(), restore, quiet); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.runner.Replace(t.Context(), restore, quiet); err != nil {
+		t.Fatal(err)
+	}
+	expect("after a restore", data.Head)
+	if err := r.runner.Settle(t.Context(), restore, true); err != nil {
+		t.Fatal(err)
+	}
+	expect("after its rollback", shot.Head)
+}
+
 func TestNewDataGoesWhereTheNodeLooksForIt(t *testing.T) {
 	t.Parallel()
 	const (

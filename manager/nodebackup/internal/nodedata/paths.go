@@ -50,7 +50,8 @@ func (p Paths) Layout() node.Layout {
 
 // SplitsBlockLog reports whether the node reads strides (segments) of its block log.
 func (p Paths) SplitsBlockLog() bool {
-	return slices.ContainsFunc(p.Dirs().Folders(), func(f nodedirs.Folder) bool { return f.Option == "blocks-retained-dir" })
+	holdsStrides := func(f nodedirs.Folder) bool { return f.Option == "blocks-retained-dir" }
+	return slices.ContainsFunc(p.Dirs().Folders(), holdsStrides)
 }
 
 // History returns the history (state history, traces or a relay's full block log) that the node keeps.

@@ -102,7 +102,7 @@ func NewestBefore(list []node.SnapshotFile, block uint32) (node.SnapshotFile, bo
 // temporary name until it is complete.
 func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	to := m.paths.BootSnapshot()
-	part := to + ".part"
+	part := to + partSuffix
 	f, err := os.Create(part)
 	if err != nil {
 		return err
@@ -112,6 +112,17 @@ func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(part))
+	}
+	return nil
+}
+
+// partSuffix marks the bootstrap's snapshot while it is being written.
+const partSuffix = ".part"
+
+// DropPartialBootSnapshot deletes the file that a process killed in PlaceBootSnapshot has left, if any.
+func (m *Mover) DropPartialBootSnapshot() error {
+	if err := os.Remove(m.paths.BootSnapshot() + partSuffix); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	return nil
 }
