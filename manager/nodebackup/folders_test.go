@@ -56,16 +56,15 @@ func TestANewMemberIsFilledIntoTheFoldersOfItsTemplate(t *testing.T) {
 	}
 }
 
-// The data folder is a link, which ".." leaves, and the strides and the state are on another file system.
+// The data folder is a link, which ".." leaves, and the blocks and the state are on another file system.
 func TestANodeWithScatteredFoldersIsRestoredAndRebuilt(t *testing.T) {
 	t.Parallel()
 	r := newBackupRig(t)
-	strides, state := filepath.Join(t.TempDir(), "strides"), filepath.Join(t.TempDir(), "state")
+	disk := filepath.Join(t.TempDir(), "disk")
 	elsewhere(t, r.Cfg.Node.DataDir, false)
-	elsewhere(t, strides, true)
-	elsewhere(t, state, true)
-	r.Template(fmt.Sprintf("blocks-dir = ../blocks\nsnapshots-dir = ../snapshots\nstate-dir = %s\n"+
-		"blocks-log-stride = 3\nblocks-retained-dir = %s\n", state, strides))
+	elsewhere(t, disk, true)
+	r.Template(fmt.Sprintf("blocks-dir = %[1]s/blocks\nstate-dir = %[1]s/state\nsnapshots-dir = ../snapshots\n"+
+		"blocks-log-stride = 3\nblocks-retained-dir = ../strides\n", disk))
 	expect := func(when string, head uint32) {
 		t.Helper()
 		c, err := r.Supervisor.Layout().Holds()
