@@ -41,7 +41,7 @@ func command(t *testing.T, args ...string) (code int, output string) {
 // configured returns the value of a key in a member's config.toml.
 func configured(t *testing.T, m *drill.Member, key string) string {
 	t.Helper()
-	text := files.Read(t, filepath.Join(m.Home, "config.toml"))
+	text := box.ReadConfig(t, m)
 	found := regexp.MustCompile(`(?m)^` + key + ` = "(.*)"$`).FindStringSubmatch(text)
 	if found == nil {
 		t.Fatalf("no %s in %s", key, text)

@@ -21,6 +21,7 @@ import (
 	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // TestTheKeeper ends one manager in several ways. Only a rollout may cost the node its process, and nothing its state.
@@ -44,7 +45,7 @@ func TestTheKeeper(t *testing.T) {
 		box.Must(t, errors.Join(syscall.Kill(first, sig), syscall.Kill(stat.Parent, sig)))
 	}
 	path := filepath.Join(m.Home, "config.toml")
-	good := files.Read(t, path)
+	good := setup.Load(t, path)
 	box.Must(t, os.WriteFile(path, []byte("typo = 1\n"+good), 0o600))
 	if code, out := command(t, "reload", "--home", m.Home); code != 1 || !strings.Contains(out, "typo") || m.PID() != first {
 		t.Fatalf("a reload with an invalid file: exit code %d, manager %d is %d: %s", code, first, m.PID(), out)

@@ -27,6 +27,7 @@ import (
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // TestFailuresTellNoSecret puts a marker into every key that is tagged secret, and into every file that such a key
@@ -299,7 +300,7 @@ exit 1
 func (l *leaks) set(m *drill.Member, key string, value any) {
 	type table = map[string]any
 	file, root := filepath.Join(m.Home, "config.toml"), table{}
-	box.Must(l.T, toml.Unmarshal([]byte(files.Read(l.T, file)), &root))
+	box.Must(l.T, toml.Unmarshal([]byte(setup.Load(l.T, file)), &root))
 	at, path := root, strings.Split(key, ".")
 	for _, section := range path[:len(path)-1] {
 		if at[section] == nil {

@@ -364,7 +364,7 @@ func (b *sandbox) mistakes() map[string][]byte {
 	fails("a token as an argument too many", "status", token)
 	home := filepath.Join(b.Dir, "broken")
 	box.Must(b.T, os.MkdirAll(home, 0o700))
-	whole := files.Read(b.T, filepath.Join(b.Members[0].Home, "config.toml"))
+	whole := box.ReadConfig(b.T, b.Members[0])
 	for what, spoil := range map[string]func(string) string{
 		"a signer in the open":      func(s string) string { return strings.Replace(s, "@127.0.0.1", "@10.1.2.3", 1) },
 		"a signer of no kind":       func(s string) string { return strings.Replace(s, `url = "http://`, `url = "ftp://`, 1) },

@@ -13,7 +13,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // TestAutoRestore: after a SIGKILL the state of a standby's node is dirty and cannot be replayed, because blocks are missing. The cluster
@@ -59,13 +59,13 @@ func TestAutoRestore(t *testing.T) {
 		b := b.in(t)
 		m := b.standby(m.ID)
 		file := filepath.Join(m.Home, "config.toml")
-		good := files.Read(t, file)
+		good := setup.Load(t, file)
 		b.Stop(m)
-		files.Write(t, file, strings.Replace(good, "\nargs = [", "\nargs = [\"--no-such-option-at-all\", ", 1))
+		setup.Save(t, file, strings.Replace(good, "\nargs = [", "\nargs = [\"--no-such-option-at-all\", ", 1))
 		_ = b.StartMember(m) // its node does not start
 		b.staysDown(m, 2)
 		box.Must(t, b.KillMember(t.Context(), m))
-		files.Write(t, file, good)
+		setup.Save(t, file, good)
 		box.Must(t, b.StartMember(m))
 		b.AwaitHealthy()
 	})

@@ -15,7 +15,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 var built string
@@ -68,7 +68,7 @@ func (b *sandbox) repository(name, lines string) {
 	b.T.Helper()
 	for _, m := range b.Members {
 		file := filepath.Join(m.Home, "config.toml")
-		text := files.Read(b.T, file)
+		text := setup.Load(b.T, file)
 		said := fmt.Sprintf("[backup.repositories.%s]\n%s\n", name, lines)
 		if name == "default" { // the sandbox already has one
 			if !section.MatchString(text) {
@@ -78,7 +78,7 @@ func (b *sandbox) repository(name, lines string) {
 		} else {
 			text += "\n" + said
 		}
-		files.Write(b.T, file, text)
+		setup.Save(b.T, file, text)
 	}
 }
 

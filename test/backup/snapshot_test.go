@@ -64,7 +64,7 @@ func withoutRepository(t *testing.T, o drill.Options, nodeArgs ...string) *sandb
 	b.AddNodeArgs(func(*drill.Member) []string { return nodeArgs })
 	for _, m := range b.Members {
 		file := filepath.Join(m.Home, "config.toml")
-		files.Write(t, file, section.ReplaceAllLiteralString(files.Read(t, file), ""))
+		setup.Save(t, file, section.ReplaceAllLiteralString(setup.Load(t, file), ""))
 	}
 	return b.up()
 }
