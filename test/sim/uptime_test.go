@@ -94,7 +94,8 @@ func (u usage) String() string {
 }
 
 // TestNoCostGrowsWithUptime compares a cluster that has run for ten minutes with one that is 20 minutes older, by
-// counts. ROUNDTABLE_UPTIME, such as 24h, replaces the 20 minutes, and makes it a benchmark that judges CPU time too.
+// the count of allocations. ROUNDTABLE_UPTIME, such as 24h, replaces the 20 minutes, and makes it a benchmark that
+// judges CPU time and heap too.
 func TestNoCostGrowsWithUptime(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs of the controllers")
@@ -114,8 +115,8 @@ func TestNoCostGrowsWithUptime(t *testing.T) {
 				}
 			}
 			compare("allocations", float64(early.allocations), float64(late.allocations))
-			compare("heap", float64(early.heap), float64(late.heap))
-			if given != "" {
+			if given != "" { // equal clusters differ by a tenth in heap, which hides what 20 minutes can add
+				compare("heap", float64(early.heap), float64(late.heap))
 				compare("CPU time", early.cpu.Seconds(), late.cpu.Seconds())
 			}
 		})
