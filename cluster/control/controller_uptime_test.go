@@ -30,7 +30,8 @@ func TestCountingSlotsDoesNotGrowWithUptime(t *testing.T) {
 			}
 			w, _ := planWindow(c.s, now, owner, signed)
 			planGap(c.s, now, w.First, owner, signed)
-			planIsolation(c.s, NodeView{Schedule: c.s.Round.Schedule, Head: blockOf(130)}, signed, now, health.Isolation{})
+			node := NodeView{Schedule: c.s.Round.Schedule, Head: blockOf(130)}
+			planIsolation(c.s, node, signed, now, health.Isolation{})
 			return count
 		}
 		if early, late := lookups(hour), lookups(30*24*hour); late != early || early == 0 {

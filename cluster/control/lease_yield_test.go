@@ -88,7 +88,8 @@ func TestNeglected(t *testing.T) {
 func TestNeglectAfterAChangeOfTheSchedule(t *testing.T) {
 	counted := func(first chain.Slot, signed int) func(*scene) {
 		return func(c *scene) {
-			c.s.Round.Windows = []fsm.Window{{Producer: "bp", First: first, Due: 12, Signed: signed, Missed: 12 - signed}}
+			w := fsm.Window{Producer: "bp", First: first, Due: 12, Signed: signed, Missed: 12 - signed}
+			c.s.Round.Windows = []fsm.Window{w}
 		}
 	}
 	changed := func(c *scene) {

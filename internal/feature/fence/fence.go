@@ -60,8 +60,8 @@ func latestWindow(c Chain, before chain.Slot) (first chain.Slot, found bool) {
 	return 0, false
 }
 
-// HasNoTurns reports whether a schedule is known to have no window of ours. Neither side then gets a turn, and none may:
-// the other one could hold a lease, and no block would show it.
+// HasNoTurns reports whether a schedule is known to have no window of ours. Neither side then gets a turn, and none
+// may: the other one could hold a lease, and no block would show it.
 func HasNoTurns(schedule []string, ours func(string) bool) bool {
 	return len(schedule) > 0 && !slices.ContainsFunc(schedule, ours)
 }

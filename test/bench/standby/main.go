@@ -1,6 +1,6 @@
-// Command standby measures the manager that holds the lease for an account outside the schedule, on real processes: three
-// members with the stand-in for nodeos, on a chain with 20 other producers. It prints a line for each minute, and fails
-// if the mean is 2 % of a core or more.
+// Command standby measures the manager that holds the lease for an account outside the schedule, on real processes:
+// three members with the stand-in for nodeos, on a chain with 20 other producers. It prints a line for each minute, and
+// fails if the mean is 2 % of a core or more.
 package main
 
 import (
