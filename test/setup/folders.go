@@ -75,6 +75,9 @@ func (f Folders) Delete() error {
 	for _, dir := range f.All() {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
+	if IsCustom() {
+		err = errors.Join(err, os.Mkdir(f.Snapshots, 0o700)) // see LinkHome
+	}
 	return err
 }
 
@@ -90,6 +93,6 @@ func LinkHome(t files.TB, home string) {
 	must(t, os.Rename(home, filepath.Join(filepath.Dir(home), target)))
 	must(t, os.Symlink(target, home))
 
-	files.Mkdir(t, home, "disks", "slow")
+	files.Mkdir(t, home, "disks", "slow", "snaps") // nodeos does not create an absolute snapshots-dir
 	must(t, os.Symlink(filepath.Join("disks", "slow"), filepath.Join(home, "slow")))
 }

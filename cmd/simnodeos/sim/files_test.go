@@ -243,6 +243,16 @@ func TestReadsItsConfigurationAsNodeosDoes(t *testing.T) {
 	}
 }
 
+func TestAnAbsoluteSnapshotsDirMustExist(t *testing.T) {
+	t.Parallel()
+	missing := filepath.Join(t.TempDir(), "missing")
+	genesis := writeGenesis(t)
+	log, code := newRig(t, "a", genesis).run("--genesis-json", genesis, "--snapshots-dir", missing)
+	if want := "No such directory '" + missing + "'"; code != 254 || !strings.Contains(log, want) {
+		t.Errorf("got exit code %d, want 254 and %q in:\n%s", code, want, tail(log))
+	}
+}
+
 func TestStartErrors(t *testing.T) {
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")

@@ -80,6 +80,10 @@ func (f folders) peekState() *stateHead {
 // prepareFolders deletes data as the options request (N7), and creates missing folders.
 func (n *Node) prepareFolders() error {
 	o, f := n.opts, n.dirs
+	if filepath.IsAbs(o.get("snapshots-dir")) && !f.exists(f.snapshots) { // nodeos creates only a relative one
+		return newError(3170007, "snapshot_directory_not_found_exception", "The configured snapshot directory does not exist",
+			"No such directory '"+f.snapshots+"'", "", ownSite)
+	}
 	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")
 	var err error
 	switch {
