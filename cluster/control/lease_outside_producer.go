@@ -70,6 +70,9 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 		return fmt.Sprintf("its node is %d blocks behind its p2p peers", n.Behind)
 	}
 	if from := m.firstOwnSlot(s, max(now-min(now, roundSlots(n.Schedule)), l.Last+1), now); n.Unseen >= from {
+		if from >= now { // the round had no slot of ours
+			return "its node has not received the chain's last round yet"
+		}
 		return fmt.Sprintf("its node has not received the chain's last round yet: our window at %s is missing",
 			chain.Clock(from.WindowFirst().UnixMilli()))
 	}

@@ -38,7 +38,7 @@ func TestANewMemberIsFilledFromADataBackup(t *testing.T) {
 	b.produceOn(fresh)
 }
 
-// TestANewMemberBeginsFromASnapshotFile: the file is needed once, and the manager keeps nothing under its name.
+// TestANewMemberBeginsFromASnapshotFile: the file is applied once, and the manager keeps nothing under its name.
 func TestANewMemberBeginsFromASnapshotFile(t *testing.T) {
 	t.Parallel()
 	b, fresh := withoutTheLastMember(t)
@@ -48,11 +48,14 @@ func TestANewMemberBeginsFromASnapshotFile(t *testing.T) {
 	b.joinFrom(fresh, fmt.Sprintf("snapshot = %q", name))
 	first := firstOf(t, fresh)
 
+	b.KillAndRestart(endTime, fresh, true, nil) // the file is its only snapshot so far
+	b.AwaitHealthy()
+	b.Stop(fresh)
 	box.Must(t, os.Remove(given))
-	b.KillAndRestart(endTime, fresh, true, nil)
+	box.Must(t, b.StartMember(fresh))
 	b.AwaitHealthy()
 	if got := firstOf(t, fresh); got != first {
-		t.Errorf("got a block log that begins at %d after a kill, want %d as before", got, first)
+		t.Errorf("got a block log that begins at %d after the restarts, want %d as before", got, first)
 	}
 	if found := findFiles(t, fresh.Home, name); len(found) > 0 {
 		t.Errorf("got %q, want no file with the name of the deleted snapshot", found)
