@@ -22,11 +22,20 @@ import (
 //
 // A folder that belongs to another user keeps its owner. Allow accepts it only if files that the service creates there
 // get that owner too, as on a share that maps all hosts to one user. Otherwise hosts could not read each other's files.
+//
+// If the home is a link, Allow also prepares the unit for that. To do only this, pass the home as the folder.
 func (s *System) Allow(ctx context.Context, home, dir string) error {
 	name := instance.Of(home)
+	if err := s.followHome(ctx, home); err != nil {
+		return err
+	}
 	info, err := os.Stat(home)
 	if err != nil {
 		return err
+	}
+	uid, _ := ownerOf(info)
+	if fsutil.SamePath(dir, home) {
+		return s.checkHomeWritable(ctx, home, int(uid))
 	}
 	owner, err := chownFolder(dir, info)
 	if err != nil {
@@ -43,7 +52,6 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	if err := s.install(ctx, map[string]string{dropIn: text.String()}); err != nil {
 		return err
 	}
-	uid, _ := ownerOf(info)
 	err = s.checkWritable(ctx, allowedFolder{dir: dir, home: home, owner: int(owner), service: int(uid)})
 	if err != nil && isNew {
 		removeErr := os.Remove(filepath.Join(s.Etc, dropIn))
@@ -51,6 +59,14 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 		return errors.Join(err, removeErr, reloadErr)
 	}
 	return err
+}
+
+// checkHomeWritable checks that the service can write behind a home's link. systemd itself sees to a plain home.
+func (s *System) checkHomeWritable(ctx context.Context, home string, uid int) error {
+	if !fsutil.IsLink(home) {
+		return nil
+	}
+	return s.checkWritable(ctx, allowedFolder{dir: home, home: home, owner: uid, service: uid})
 }
 
 // allowedFolder is a folder that a home's service must write to.

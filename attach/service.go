@@ -18,6 +18,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node/running"
 )
 
@@ -153,7 +154,7 @@ func (v service) volatileDirs() (all []string) {
 	return all
 }
 
-// files returns the drop-in and the tmpfiles configuration, keyed by path relative to /etc.
+// files returns the drop-ins and the tmpfiles configuration, keyed by path relative to /etc.
 func (v service) files() map[string]string {
 	var unit, tmpfiles strings.Builder
 	unit.WriteString("# roundtable attach: nodeos' data stays where it was and keeps its owner.\n")
@@ -170,7 +171,9 @@ func (v service) files() map[string]string {
 		fmt.Fprintf(&unit, "%s=%s\n", d.key, d.value)
 	}
 	tmpfiles.WriteString("# roundtable attach: these folders belong to nodeos' user.\n")
-	fmt.Fprintf(&tmpfiles, "z %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
+	if !fsutil.IsLink(v.home) { // tmpfiles would give the link itself away, and nothing takes its target back
+		fmt.Fprintf(&tmpfiles, "z %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
+	}
 	for _, dir := range v.volatileDirs() {
 		if info, err := os.Stat(dir); err == nil {
 			uid, gid := ownerOf(info)
@@ -178,7 +181,11 @@ func (v service) files() map[string]string {
 		}
 	}
 	escaped := strings.NewReplacer("%", "%%").Replace
-	return map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
+	all := map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
+	if packaged := instance.Of(v.home).Home(); fsutil.IsLink(packaged) {
+		all[linkedHomeFile(packaged)] = linkedHomeDropIn(packaged, v.proc)
+	}
+	return all
 }
 
 // mountUnits returns the mount units that hold the data. If they were mounted after the service started, they would

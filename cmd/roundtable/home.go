@@ -14,6 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/transfer"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
 )
 
@@ -122,6 +123,9 @@ func serviceOf(home string) (instance.Name, error) {
 		err = exit.Usagef("run it with sudo", "only root can change services")
 	case home != name.Home():
 		err = exit.Usagef("omit --home, or use --instance", "no service runs the home %s", home)
+	case homeErr != nil && fsutil.IsLink(home):
+		err = exit.New(exit.Failed, "the home is a link that leads nowhere: "+homeErr.Error(),
+			"mount its disk, or create the folder that it points to")
 	case systemdErr != nil || homeErr != nil:
 		err = exit.New(exit.Failed, "this needs systemd and Roundtable's package",
 			"install the package; or create a home with roundtable init --home DIR, and start it with roundtable run")

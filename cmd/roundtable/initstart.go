@@ -14,6 +14,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
@@ -23,6 +24,7 @@ import (
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager"
 )
 
@@ -65,6 +67,9 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
+	if err := allowLinkedHome(cmd.Context(), name); err != nil {
+		return err
+	}
 	doctorOpts, err := doctorOptions(cmd.Context(), con, o.Home)
 	if err != nil {
 		return err
@@ -96,6 +101,17 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 		printNextStep(con, o.Home, overview)
 	}
 	return err
+}
+
+// allowLinkedHome prepares the unit for a home that is a link, as home allow does.
+func allowLinkedHome(ctx context.Context, name instance.Name) error {
+	if !fsutil.IsLink(name.Home()) {
+		return nil
+	}
+	if err := attach.ThisSystem(new(runner).run).Allow(ctx, name.Home(), name.Home()); err != nil {
+		return explainAttach(err)
+	}
+	return nil
 }
 
 // keepInstancePorts restores the configured ports of a named instance that has completed its first start.

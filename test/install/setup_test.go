@@ -38,12 +38,18 @@ func (m *machine) makeDisks(user string) {
 	}
 }
 
-// moveHome makes the home a link to another disk, and lets the service write to the disks.
-func (m *machine) moveHome() {
+// linkHome makes the package's empty home a link to another disk. The unit is left to init and attach.
+func (m *machine) linkHome() {
+	if setup.IsCustom() {
+		m.run("mkdir /var/lib/ssd; mv /var/lib/roundtable /var/lib/ssd/home; ln -s ssd/home /var/lib/roundtable")
+	}
+}
+
+// allowDisks creates the disks of a new host, and lets the service write there.
+func (m *machine) allowDisks() {
 	if !setup.IsCustom() {
 		return
 	}
-	m.run("mkdir /var/lib/ssd; mv /var/lib/roundtable /var/lib/ssd/home; ln -s ssd/home /var/lib/roundtable")
 	m.makeDisks("roundtable")
 	m.run(read(m.t, "install.md", "## Three hosts").take("nodeos' data elsewhere", 0, "/data/nodeos", disks))
 }

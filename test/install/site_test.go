@@ -74,6 +74,7 @@ func newSite(t *testing.T, r release, nodeos string) *site {
 	for _, m := range []*machine{backup, primary} {
 		s.prepare(m)
 		m.run(read(t, "install.md", "## The package").take("", 0))
+		m.linkHome()
 	}
 	backup.trustedBy(s.hosts[1:]...)
 	backup.until("the backup follows the chain", "journalctl -u nodeos -o cat -n 3", "Received block")
@@ -132,7 +133,8 @@ func (s *site) newHost(name string) *machine {
 	s.prepare(m)
 	m.bring(s.chain.key, s.snapshot)
 	m.enter("cat >> nodeos.ini", s.chain.ini+m.identity()+customFolders())
-	m.moveHome()
+	m.allowDisks()
+	m.linkHome()
 	m.resave("nodeos.ini", "producer.key")
 	if name := setup.SnapshotName("snapshot.bin"); name != "snapshot.bin" {
 		m.run("mv snapshot.bin " + name)

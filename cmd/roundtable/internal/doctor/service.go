@@ -15,6 +15,7 @@ import (
 
 	"roundtable/attach"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 )
@@ -35,7 +36,11 @@ func (e *exam) checkService(ctx context.Context) {
 	e.checkUnitStarts(l, name, unit)
 	e.checkDropIns(l, name, unit)
 	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
-		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, hint.Quote(e.cfg.Manager.Home)),
+		home := e.cfg.Manager.Home
+		if fsutil.IsLink(home) {
+			home += "/" // chown would change only the link
+		}
+		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, hint.Quote(home)),
 			"it runs as user %s, but these checks ran as %s", u, userName())
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)
@@ -91,6 +96,10 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 	if unit["ActiveState"] == "failed" || strings.HasPrefix(unit["SubState"], "auto-restart") {
 		l.fail("read its log: journalctl -u "+name.Service()+" -n 20", "%s has failed (%s, status %s)",
 			name.Unit(), unit["Result"], unit["ExecMainStatus"])
+	}
+	if home := name.Home(); fsutil.IsLink(home) && unit["StateDirectory"] != "" {
+		l.fail("roundtable home allow "+home+instance.Flag(home),
+			"%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
 	}
 	for _, dir := range unit.RequiredPaths() {
 		fix := fmt.Sprintf("make it optional with a dash, as in ReadWritePaths=-%s; to find the line: systemctl cat %s",

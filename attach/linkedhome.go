@@ -1,0 +1,140 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/durable"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/node/running"
+)
+
+// The packaged units name their home with StateDirectory=, which refuses a symlink. For a home that is one, a drop-in
+// takes that setting's place.
+
+// linkedHomeFile returns the drop-in's path relative to /etc. It sorts first, so that it cannot take back what another
+// drop-in allows.
+func linkedHomeFile(home string) string { return instance.Of(home).DropInDir() + "/00-home.conf" }
+
+// linkedHomeDropIn returns the drop-in's text. It grants the home by the link's name too, so the service stays with the
+// link if that is changed.
+func linkedHomeDropIn(home string, proc running.Proc) string {
+	name := instance.Of(home)
+	target := nodedirs.Resolve(home)
+	directives := []directive{{"StateDirectory", ""}}
+	if name == instance.Default {
+		directives = append(directives, directive{"ReadWritePaths", name.Home()})
+	} else { // the unit hides the link, with the other instances' homes
+		directives = append(directives, directive{"BindPaths", name.Home()})
+	}
+	directives = append(directives, service{home: name.Home(), writes: []string{target}, proc: proc}.sandbox()...)
+
+	var text strings.Builder
+	fmt.Fprintf(&text, "# The home is a link. If you move it again, run: roundtable home allow %s%s\n",
+		name.Home(), instance.Flag(name.Home()))
+	fmt.Fprintf(&text, "[Unit]\nRequiresMountsFor=%s %s\n[Service]\n", name.Home(), quoted(target))
+	for _, d := range directives {
+		fmt.Fprintf(&text, "%s=%s\n", d.key, d.value)
+	}
+	return strings.ReplaceAll(text.String(), "%", "%%")
+}
+
+// followHome lets the unit start with a home that is a link, and undoes that for a home that no longer is one.
+func (s *System) followHome(ctx context.Context, home string) error {
+	if fsutil.IsLink(home) {
+		if err := s.ownLinkedHome(ctx, home); err != nil {
+			return err
+		}
+		return s.install(ctx, map[string]string{linkedHomeFile(home): linkedHomeDropIn(home, s.Proc)})
+	}
+	err := os.Remove(filepath.Join(s.Etc, linkedHomeFile(home)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	_, err = s.Run(ctx, "systemctl", "daemon-reload")
+	return err
+}
+
+// ownLinkedHome gives the folder behind a link to the service's user, as systemd does for a plain home. Since a link
+// may lead anywhere, it takes only an unused folder that root alone has chosen.
+func (s *System) ownLinkedHome(ctx context.Context, home string) error {
+	name := instance.Of(home)
+	user, err := s.unitUser(ctx, name)
+	if err != nil {
+		return err
+	}
+	target := nodedirs.Resolve(home)
+	info, err := os.Stat(target)
+	if err != nil {
+		return err
+	}
+	owner, _ := ownerOf(info)
+	if int(owner) == user.uid {
+		return nil
+	}
+
+	entries, err := os.ReadDir(target)
+	if err != nil {
+		return err
+	}
+	inUse := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() != "lost+found" && !strings.Contains(e.Name(), detachedMarker)
+	})
+	if inUse || !onlyRootLeadsTo(home, info) {
+		return &Problem{
+			fmt.Sprintf("%s is a link to %s, which belongs to %s, but %s runs as %s",
+				home, target, describeUID(int(owner)), name.Unit(), describeUID(user.uid)),
+			fmt.Sprintf("if that folder is only for this home, run chown -R %d:%d %s, and repeat this command",
+				user.uid, user.gid, shellQuoted(target)),
+		}
+	}
+	return errors.Join(os.Chmod(target, 0o700), os.Chown(target, user.uid, user.gid))
+}
+
+// onlyRootLeadsTo reports whether root owns every folder and link on a path, except perhaps its target.
+func onlyRootLeadsTo(path string, target fs.FileInfo) bool {
+	err := durable.Walk(path, func(_ string, info fs.FileInfo) error {
+		owner, _ := ownerOf(info)
+		if owner != 0 && !os.SameFile(info, target) {
+			return fs.ErrPermission
+		}
+		return nil
+	})
+	return err == nil
+}
+
+// account is a user with its primary group.
+type account struct{ uid, gid int }
+
+// unitUser returns the account that an instance's unit runs as.
+func (s *System) unitUser(ctx context.Context, name instance.Name) (account, error) {
+	shown, err := s.Run(ctx, "systemctl", "show", "--property=User", name.Unit())
+	if err != nil {
+		return account{}, err
+	}
+	user := ParseUnit(shown).User()
+	entry, err := s.Run(ctx, "getent", "passwd", user)
+	fields := strings.Split(entry, ":") // name:password:UID:GID:...
+	if err != nil || len(fields) < 4 {
+		return account{}, &Problem{
+			fmt.Sprintf("%s runs as the user %s, whom this host does not have", name.Unit(), user),
+			"install the package, or add the instance with roundtable instance add NAME",
+		}
+	}
+	var a account
+	if _, err := fmt.Sscan(fields[2]+" "+fields[3], &a.uid, &a.gid); err != nil {
+		return account{}, fmt.Errorf("read the IDs of the user %s: %w", user, err)
+	}
+	return a, nil
+}
