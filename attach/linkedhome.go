@@ -20,9 +20,23 @@ import (
 // The packaged units name their home with StateDirectory=, which refuses a symlink. For a home that is one, a drop-in
 // takes that setting's place.
 
-// linkedHomeFile returns the drop-in's path relative to /etc. It sorts first, so that it cannot take back what another
-// drop-in allows.
-func linkedHomeFile(home string) string { return instance.Of(home).DropInDir() + "/00-home.conf" }
+// At boot, systemd 247 applies the package's tmpfiles line to the link's target, which takes it from an attached
+// manager's user. Of two lines for one path, tmpfiles uses the one in the file that sorts first.
+const (
+	keepOwnerFile = "tmpfiles.d/roundtable-home.conf"
+	keepOwner     = "# The home is a link, and its target keeps its owner.\nd " + instance.DefaultHome + " - - - -\n"
+)
+
+// linkedHomeFiles returns what a home that is a link needs, keyed by path relative to /etc. The drop-in sorts first, so
+// that it cannot take back what another one allows.
+func linkedHomeFiles(home string, proc running.Proc) map[string]string {
+	name := instance.Of(home)
+	all := map[string]string{name.DropInDir() + "/00-home.conf": linkedHomeDropIn(home, proc)}
+	if name == instance.Default {
+		all[keepOwnerFile] = keepOwner
+	}
+	return all
+}
 
 // linkedHomeDropIn returns the drop-in's text. It grants the home by the link's name too, so the service stays with the
 // link if that is changed.
@@ -49,20 +63,33 @@ func linkedHomeDropIn(home string, proc running.Proc) string {
 
 // followHome lets the unit start with a home that is a link, and undoes that for a home that no longer is one.
 func (s *System) followHome(ctx context.Context, home string) error {
-	if fsutil.IsLink(home) {
-		if err := s.ownLinkedHome(ctx, home); err != nil {
-			return err
-		}
-		return s.install(ctx, map[string]string{linkedHomeFile(home): linkedHomeDropIn(home, s.Proc)})
+	needed := linkedHomeFiles(home, s.Proc)
+	if !fsutil.IsLink(home) {
+		return s.removeStale(ctx, needed)
 	}
-	err := os.Remove(filepath.Join(s.Etc, linkedHomeFile(home)))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
+	if err := s.ownLinkedHome(ctx, home); err != nil {
 		return err
 	}
-	_, err = s.Run(ctx, "systemctl", "daemon-reload")
+	return s.install(ctx, needed)
+}
+
+// removeStale undoes install, if any of the files exist.
+func (s *System) removeStale(ctx context.Context, files map[string]string) error {
+	removed := false
+	for name := range files {
+		err := os.Remove(filepath.Join(s.Etc, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		removed = true
+	}
+	if !removed {
+		return nil
+	}
+	_, err := s.Run(ctx, "systemctl", "daemon-reload")
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -171,7 +172,7 @@ func (v service) files() map[string]string {
 		fmt.Fprintf(&unit, "%s=%s\n", d.key, d.value)
 	}
 	tmpfiles.WriteString("# roundtable attach: these folders belong to nodeos' user.\n")
-	if !fsutil.IsLink(v.home) { // tmpfiles would give the link itself away, and nothing takes its target back
+	if !fsutil.IsLink(v.home) { // tmpfiles would give the link itself away
 		fmt.Fprintf(&tmpfiles, "z %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
 	}
 	for _, dir := range v.volatileDirs() {
@@ -183,7 +184,7 @@ func (v service) files() map[string]string {
 	escaped := strings.NewReplacer("%", "%%").Replace
 	all := map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
 	if packaged := instance.Of(v.home).Home(); fsutil.IsLink(packaged) {
-		all[linkedHomeFile(packaged)] = linkedHomeDropIn(packaged, v.proc)
+		maps.Copy(all, linkedHomeFiles(packaged, v.proc))
 	}
 	return all
 }

@@ -32,6 +32,11 @@ func (e *exam) checkService(ctx context.Context) {
 	if !unit.Runs(e.cfg.Manager.Home) {
 		return
 	}
+	if home := name.Home(); fsutil.IsLink(home) && unit["StateDirectory"] != "" {
+		l.fail("roundtable home allow "+home+instance.Flag(home),
+			"%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
+		return // that command also changes the sandbox
+	}
 	before := len(e.checks)
 	e.checkUnitStarts(l, name, unit)
 	e.checkDropIns(l, name, unit)
@@ -96,10 +101,6 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 	if unit["ActiveState"] == "failed" || strings.HasPrefix(unit["SubState"], "auto-restart") {
 		l.fail("read its log: journalctl -u "+name.Service()+" -n 20", "%s has failed (%s, status %s)",
 			name.Unit(), unit["Result"], unit["ExecMainStatus"])
-	}
-	if home := name.Home(); fsutil.IsLink(home) && unit["StateDirectory"] != "" {
-		l.fail("roundtable home allow "+home+instance.Flag(home),
-			"%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
 	}
 	for _, dir := range unit.RequiredPaths() {
 		fix := fmt.Sprintf("make it optional with a dash, as in ReadWritePaths=-%s; to find the line: systemctl cat %s",
