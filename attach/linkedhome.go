@@ -20,6 +20,9 @@ import (
 // The packaged units name their home with StateDirectory=, which refuses a symlink. For a home that is one, a drop-in
 // takes that setting's place.
 
+// linkedHomeDropInName sorts first, so that the drop-in cannot take back what another one allows.
+const linkedHomeDropInName = "00-home.conf"
+
 // At boot, systemd 247 applies the package's tmpfiles line to the link's target, which takes it from an attached
 // manager's user. Of two lines for one path, tmpfiles uses the one in the file that sorts first.
 const (
@@ -27,15 +30,18 @@ const (
 	keepOwner     = "# The home is a link, and its target keeps its owner.\nd " + instance.DefaultHome + " - - - -\n"
 )
 
-// linkedHomeFiles returns what a home that is a link needs, keyed by path relative to /etc. The drop-in sorts first, so
-// that it cannot take back what another one allows.
+// linkedHomeFiles returns what a home that is a link needs, keyed by path relative to /etc.
 func linkedHomeFiles(home string, proc running.Proc) map[string]string {
 	name := instance.Of(home)
-	all := map[string]string{name.DropInDir() + "/00-home.conf": linkedHomeDropIn(home, proc)}
+	all := map[string]string{name.DropInDir() + "/" + linkedHomeDropInName: linkedHomeDropIn(home, proc)}
 	if name == instance.Default {
 		all[keepOwnerFile] = keepOwner
 	}
 	return all
+}
+
+func isLinkedHomeFile(path string) bool {
+	return filepath.Base(path) == linkedHomeDropInName || strings.HasSuffix(path, keepOwnerFile)
 }
 
 // linkedHomeDropIn returns the drop-in's text. It grants the home by the link's name too, so the service stays with the
@@ -141,27 +147,27 @@ func onlyRootLeadsTo(path string, target fs.FileInfo) bool {
 	return err == nil
 }
 
-// account is a user with its primary group.
-type account struct{ uid, gid int }
+// serviceUser is a user with its primary group.
+type serviceUser struct{ uid, gid int }
 
 // unitUser returns the account that an instance's unit runs as.
-func (s *System) unitUser(ctx context.Context, name instance.Name) (account, error) {
+func (s *System) unitUser(ctx context.Context, name instance.Name) (serviceUser, error) {
 	shown, err := s.Run(ctx, "systemctl", "show", "--property=User", name.Unit())
 	if err != nil {
-		return account{}, err
+		return serviceUser{}, err
 	}
 	user := ParseUnit(shown).User()
 	entry, err := s.Run(ctx, "getent", "passwd", user)
 	fields := strings.Split(entry, ":") // name:password:UID:GID:...
 	if err != nil || len(fields) < 4 {
-		return account{}, &Problem{
+		return serviceUser{}, &Problem{
 			fmt.Sprintf("%s runs as the user %s, whom this host does not have", name.Unit(), user),
 			"install the package, or add the instance with roundtable instance add NAME",
 		}
 	}
-	var a account
+	var a serviceUser
 	if _, err := fmt.Sscan(fields[2]+" "+fields[3], &a.uid, &a.gid); err != nil {
-		return account{}, fmt.Errorf("read the IDs of the user %s: %w", user, err)
+		return serviceUser{}, fmt.Errorf("read the IDs of the user %s: %w", user, err)
 	}
 	return a, nil
 }

@@ -89,6 +89,9 @@ func (m *move) canStartManager() bool {
 // installed reports whether the files that attach adds for the manager's unit are in place.
 func (r *Record) installed() bool {
 	return len(r.Files) == 0 || slices.ContainsFunc(r.Files, func(file string) bool {
+		if isLinkedHomeFile(file) { // it may be older than the attach
+			return false
+		}
 		_, err := os.Stat(file)
 		return !errors.Is(err, fs.ErrNotExist)
 	})

@@ -182,7 +182,10 @@ func (v service) files() map[string]string {
 		}
 	}
 	escaped := strings.NewReplacer("%", "%%").Replace
-	all := map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
+	all := map[string]string{
+		dropInFile(v.home):   escaped(unit.String()),
+		tmpfilesFile(v.home): escaped(tmpfiles.String()),
+	}
 	if packaged := instance.Of(v.home).Home(); fsutil.IsLink(packaged) {
 		maps.Copy(all, linkedHomeFiles(packaged, v.proc))
 	}

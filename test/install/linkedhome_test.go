@@ -47,7 +47,7 @@ func TestLinkedHomes(t *testing.T) {
 		m.expect("systemctl show -P StateDirectory "+name.Service(), "^roundtable")
 	}
 
-	t.Log("the manual's move to a late disk, an upgrade of the package, and a reboot")
+	t.Log("the manual's move to a late disk, upgrades with and without that disk, and a reboot")
 	for _, name := range names {
 		m.run(read(t, "operate.md", "## Move the home").take("", 0,
 			"allow "+instance.DefaultHome, "allow "+name.Home()+instance.Flag(name.Home()),
@@ -55,6 +55,7 @@ func TestLinkedHomes(t *testing.T) {
 			" roundtable\n", " "+name.Service()+"\n"))
 	}
 	m.run("dpkg --install roundtable_*.deb")
+	m.run("systemctl stop srv-late.mount; dpkg --install roundtable_*.deb")
 	m.reboot()
 	for _, name := range names {
 		m.expectServed(name)

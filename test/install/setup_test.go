@@ -34,7 +34,7 @@ state-history-dir = ship
 // makeDisks creates what customFolders needs, for the user who runs nodeos.
 func (m *machine) makeDisks(user string) {
 	if setup.IsCustom() {
-		m.run(fmt.Sprintf("mkdir -p %[1]s/large %[1]s/hdd; ln -s hdd %[1]s/slow; chown -R %[2]s: %[1]s", disks, user))
+		m.run(fmt.Sprintf("mkdir -p %[1]s/large %[1]s/hdd/snaps; ln -s hdd %[1]s/slow; chown -R %[2]s: %[1]s", disks, user))
 	}
 }
 

@@ -21,7 +21,7 @@ func Under(dir, path string) string {
 		found = "/"
 	}
 	for name := range strings.SplitSeq(path, "/") {
-		if name == ".." && isLink(found) {
+		if name == ".." && IsLink(found) {
 			found = Resolve(found)
 		}
 		found = filepath.Join(found, name)
@@ -29,7 +29,8 @@ func Under(dir, path string) string {
 	return found
 }
 
-func isLink(path string) bool {
+// IsLink reports whether a path is known to be a symbolic link, whether or not its target exists.
+func IsLink(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
