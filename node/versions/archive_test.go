@@ -416,3 +416,17 @@ func TestRunFileIsFoundHoweverItsFolderWasPacked(t *testing.T) {
 		})
 	}
 }
+
+func TestARunFileBesideTheBinarysFolderIsIgnored(t *testing.T) {
+	h := home(t)
+	archive := zipOf(t,
+		zipEntry{"examples/run.toml", 0o644, []byte("[node]\nbinary = \"nodeos\"\n")},
+		zipEntry{"bin/nodeos", 0o755, nodeos("v1.2.2")})
+	if _, err := h.Stage(t.Context(), put(t, "nodeos.zip", archive), nil); err != nil {
+		t.Fatal(err)
+	}
+	v, err := h.Load("v1.2.2")
+	if want := filepath.Join(v.Dir, "bin", "nodeos"); err != nil || v.Binary != want {
+		t.Errorf("got the binary %q and error %v, want %q", v.Binary, err, want)
+	}
+}

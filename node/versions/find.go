@@ -8,7 +8,8 @@ import (
 
 // versionFolder returns the folder whose run.toml describes the version, or "" if the archive has no such file. That is
 // the archive's root, its only top-level folder with a run.toml, or else the nearest such folder above the binary.
-// Whatever lies beside that folder, such as a README or a Mac's attributes, is not part of the version.
+// Whatever lies beside that folder, such as a README or a Mac's attributes, is not part of the version. So a run.toml
+// in a folder beside the binary is only an example.
 func (t *tree) versionFolder(binaryName string) string {
 	if t.seen[runName] != entryAbsent {
 		return "."
@@ -19,10 +20,13 @@ func (t *tree) versionFolder(binaryName string) string {
 			tops = append(tops, top)
 		}
 	}
-	if len(tops) == 1 {
-		return tops[0]
-	}
 	binary, err := t.binary(binaryName)
+	if len(tops) == 1 {
+		liesBeside := err == nil && !strings.HasPrefix(binary, tops[0]+"/")
+		if !liesBeside {
+			return tops[0]
+		}
+	}
 	if err != nil {
 		return ""
 	}
