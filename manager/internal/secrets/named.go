@@ -11,8 +11,13 @@ import (
 var namedValue = regexp.MustCompile(`([\w.-]+)["']?[ \t]*(?:=>|[:=>])[ \t]*` +
 	`("(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'<{\[][^\s<]*)`)
 
-// namedSecrets returns the values whose names show that they are secret, however short they are.
+// commentLine matches a line such as the "# public key: age1..." of an age identity file.
+var commentLine = regexp.MustCompile(`(?m)^[ \t]*#.*`)
+
+// namedSecrets returns the values whose names show that they are secret, however short they are. Like InText, it skips
+// comments.
 func namedSecrets(text string) (values []string) {
+	text = commentLine.ReplaceAllString(text, "")
 	for _, match := range namedValue.FindAllStringSubmatch(text, -1) {
 		name, value := match[1], match[2]
 		if !HoldsSecret(name) {

@@ -20,6 +20,8 @@ func TestOnlyTheSecretsOfAFileAreFound(t *testing.T) {
 		{`{"project_id": "wax-producers", "private_key": "Zq7marker0fKey"}`, "Zq7marker0fKey", "wax-producers"},
 		{`{"user":"indexer","db":{"password":"Tr0ub4dor3"}}`, "Tr0ub4dor3", "indexer"},
 		{"user: indexer\npassword: swordfish # old\n", "swordfish", "indexer"},
+		{"# public key: age1recipient\nAGE-SECRET-KEY-1ZQ7\n", "AGE-SECRET-KEY-1ZQ7", "age1recipient"},
+		{"# Access key: backup account\nAWS_SECRET_ACCESS_KEY=swordfish", "swordfish", "backup"},
 		{"INFURA_PROJECT_ID=9aa3d95b3bc440fa", "9aa3d95b3bc440fa", ""},
 		{"DB_HOST=postgres://me:swordfish@db.example.org/blocks", "swordfish", "db.example.org blocks"},
 		{"https://ntfy.sh/alerts", "https://ntfy.sh/alerts", "ntfy.sh /cluster/alerts"},
