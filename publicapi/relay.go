@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"roundtable/internal/feature/offer"
-	"roundtable/logkey"
 )
 
 // forwardedHeader marks a request from another member. To prevent loops, such a request is never forwarded again. In a
@@ -120,31 +119,6 @@ func notConnected(err error) bool {
 // retryable reports whether a query that failed with err may be sent to another node.
 func (q query) retryable(ctx context.Context, err error) bool {
 	return q.expired(ctx) == nil && (q.read || notConnected(err))
-}
-
-// sendToMembers tries other members in turn. done is false if none responded and the query may be sent elsewhere.
-func (r *relay) sendToMembers(
-	ctx context.Context, q query, members []offer.Substitute,
-) (_ response, done bool, _ error) {
-	for _, member := range members {
-		resp, err := r.post(ctx, q, member.Address)
-		mayLackBlock := resp.status >= http.StatusBadRequest && !member.HasAllBlocks && searchesHistory(q.path)
-		switch {
-		case err == nil && !resp.declined && !mayLackBlock:
-			r.server.outcomes.Add(outcomeMember, 1)
-			return resp, true, nil
-		case err == nil:
-			resp.close()
-			continue
-		case ctx.Err() != nil: // the client disconnected, which must not count against the member
-			return response{}, true, ctx.Err()
-		}
-		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, member.Address, logkey.Err, err)
-		if r.recordFailure(member.Address); !q.retryable(ctx, err) {
-			return response{}, true, q.cause(ctx, err)
-		}
-	}
-	return response{}, false, nil
 }
 
 // congested reports whether the queue for the node is stuck, or moves too slowly.

@@ -95,3 +95,36 @@ func TestAStopAcceptsRequestsWhileOneIsInProgress(t *testing.T) {
 		t.Errorf("got %+v for the request in progress, want 200", got)
 	}
 }
+
+func TestAFrozenMemberLeavesTimeForTheNext(t *testing.T) {
+	frozen := newStandIn(t)
+	frozen.answers(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	sound := newStandIn(t)
+	large := strings.Repeat("x", 4*maxBufferedResponse) // so that it is still read after the choice
+	sound.answers(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, large) })
+	w := newWorld(t)
+	w.set(Settings{Connections: 10, Timeout: 3 * time.Second})
+	w.members.Store([]string{frozen.addr(), sound.addr()})
+	for range 2 {
+		status, body, _ := w.ask(http.MethodPost, getAccount, "{}")
+		if status != http.StatusOK || body != large {
+			t.Fatalf("got status %d and %d bytes, want 200 and %d", status, len(body), len(large))
+		}
+	}
+	if got := len(frozen.taken()); got != 1 {
+		t.Errorf("got %d requests to the frozen member, want only the first", got)
+	}
+}
+
+func TestATransactionWaitsForTheMemberThatHasIt(t *testing.T) {
+	frozen := newStandIn(t)
+	frozen.answers(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	sound := newStandIn(t)
+	w := newWorld(t)
+	w.set(Settings{Connections: 10, Timeout: time.Second})
+	w.members.Store([]string{frozen.addr(), sound.addr()})
+	w.expect(http.StatusGatewayTimeout, "", http.MethodPost, "/v1/chain/send_transaction", "{}")
+	if got := sound.taken(); len(got) > 0 {
+		t.Errorf("got %q at the second member, want nothing", got)
+	}
+}
