@@ -95,6 +95,7 @@ func (b *backups) runTrial(
 	if err != nil {
 		return "", err
 	}
+	program.Args = withFilesInHome(b.cfg().Manager.Home, program.Args)
 	if snapshot != "" {
 		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis together with a snapshot
 	}

@@ -35,7 +35,7 @@ type Origin struct {
 // PreviewOrigin finds the source that the node's next start would use, and checks the header of a local file. It
 // neither downloads nor writes. Args and OneOffs are valid even with an error.
 func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
-	plain, oneOffArgs := splitOneOffs(s.Program.Args)
+	plain, oneOffArgs := splitOneOffs(withFilesInHome(c.Manager.Home, s.Program.Args))
 	o.Args = plain
 	for _, option := range oneOffArgs {
 		o.OneOffs = append(o.OneOffs, option.name)

@@ -39,7 +39,8 @@ func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
 	// The bootstrap reports this error itself, and then installs nothing.
 	applied, _ := readBootstrapRecord(paths.Journal(bootstrapRecordFile))
-	_, oneOffArgs := splitOneOffs(paths.Config().Node.Args)
+	c := paths.Config()
+	_, oneOffArgs := splitOneOffs(withFilesInHome(c.Manager.Home, c.Node.Args))
 	return survey{
 		paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap,
 		bootstrapRecord: applied, oneOffArgs: oneOffArgs,
