@@ -16,6 +16,7 @@ import (
 	"roundtable/test/files"
 	"roundtable/test/keosd"
 	"roundtable/test/loopback"
+	"roundtable/test/setup"
 )
 
 // TestKeysInKeosd runs a cluster whose members have their keys in a keosd each. One whose wallet is locked is not fit and says what to do;
@@ -23,7 +24,7 @@ import (
 func TestKeysInKeosd(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{})
-	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, b.KeyFile())))
+	key, err := k1.ParsePrivate(strings.TrimSpace(setup.Load(t, b.KeyFile())))
 	box.Must(t, err)
 	signers := map[string]*keosd.Server{}
 	for _, m := range b.Members {

@@ -24,6 +24,7 @@ import (
 	"roundtable/security"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // secret is a text that may occur only in certain files.
@@ -141,7 +142,7 @@ func (b *sandbox) plant() {
 // secrets returns those that exist at the start.
 func (b *sandbox) secrets() []secret {
 	b.T.Helper()
-	read := func(file string) string { return strings.TrimSpace(files.Read(b.T, file)) }
+	read := func(file string) string { return strings.TrimSpace(setup.Load(b.T, file)) }
 	founder := b.Members[0].Files()
 	gossip, err := base64.StdEncoding.DecodeString(read(founder.GossipKey))
 	box.Must(b.T, err)

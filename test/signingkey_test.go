@@ -14,6 +14,7 @@ import (
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // keyChange is an operator who changes the producer's signing key, and sees only what `roundtable status` prints.
@@ -24,7 +25,7 @@ type keyChange struct {
 
 func newKeyChange(b *sandbox) keyChange {
 	b.T.Helper()
-	old, err := k1.ParsePrivate(strings.TrimSpace(files.Read(b.T, b.KeyFile())))
+	old, err := k1.ParsePrivate(strings.TrimSpace(setup.Load(b.T, b.KeyFile())))
 	box.Must(b.T, err)
 	next, err := k1.Generate(rand.Reader)
 	box.Must(b.T, err)

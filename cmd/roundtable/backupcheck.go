@@ -157,7 +157,7 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	})
 	switch {
 	case errors.Is(err, backup.ErrNoRepository) && !c.readOnly:
-		v.State = "empty: the first backup creates the repository"
+		v.State = "empty: the first backup creates the repository, unless `backup list` has backups under its name"
 	case err != nil:
 		return fail(err)
 	default:

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -38,11 +39,13 @@ func TestBackupOnASharedLine(t *testing.T) {
 	for _, m := range b.Members { // the holder is not known yet
 		b.repository(m.ID, strings.Replace(d.section(), d.server.URL, "http://"+storeAddress(m).String(), 1))
 	}
+	// A backup takes unknown files only from the default state folder.
+	b.AddNodeArgs(func(*drill.Member) []string { return []string{"--state-dir", "state"} })
 	b.up()
 	holder, standby := b.Get(b.View().Holder()), b.standby()
 	noise := make([]byte, size)
 	_, _ = rand.Read(noise)
-	box.Must(t, os.WriteFile(box.DataPath(standby, "state/noise.bin"), noise, 0o600))
+	box.Must(t, os.WriteFile(filepath.Join(standby.Home, "node/data/state/noise.bin"), noise, 0o600))
 	b.serveStoreAt(holder)
 	others := []*wan.Host{b.host(standby), b.host(b.standby(standby.ID))}
 	line, err := wan.Connect(t.Context(), config, others, []*wan.Host{b.host(holder)})

@@ -129,6 +129,16 @@ func (b *sandbox) awaitFiles(m *drill.Member, pattern string, want int) {
 	})
 }
 
+func (b *sandbox) awaitBlockLogsAside(m *drill.Member, want int) {
+	b.T.Helper()
+	b.Eventually(20*time.Second, "the block logs that are set aside", func(context.Context) error {
+		if got := box.BlockLogsAside(b.T, m); len(got) != want {
+			return fmt.Errorf("got %v, want %d", got, want)
+		}
+		return nil
+	})
+}
+
 // awaitNoLeftovers checks that a member has no staged data, and that no log of any kind has the URL.
 func (b *sandbox) awaitNoLeftovers(m *drill.Member) {
 	b.T.Helper()
@@ -177,7 +187,7 @@ func TestRestoreSnapshot(t *testing.T) {
 		t.Errorf("the operator's file has changed: got %d bytes, want %d", len(got), len(snapshot))
 	}
 	b.AwaitHealthy()
-	b.awaitFiles(m, "aside/*/blocks", 0)
+	b.awaitBlockLogsAside(m, 0)
 	b.CheckSlots(false)
 }
 
@@ -315,7 +325,7 @@ func TestRestoreSnapshotFromBeforeAPrunedLog(t *testing.T) {
 		t.Fatalf("got %v, want success:\n%s", err, out)
 	}
 	b.awaitNoLeftovers(m)
-	b.awaitFiles(m, "aside/*/blocks/blocks.log", 1)
+	b.awaitBlockLogsAside(m, 1)
 	b.AwaitHealthy()
 	overview, err := m.APIClient().Overview(t.Context())
 	if got := strings.Join(overview.Alarms, "; "); err != nil || strings.Contains(got, "aside") {

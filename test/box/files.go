@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -59,4 +60,16 @@ func Mount(t *testing.T, dir string, bytes int) {
 			t.Error(err)
 		}
 	})
+}
+
+// BlockLogsAside returns the block logs that a member has set aside, on any of its disks.
+func BlockLogsAside(t *testing.T, m *drill.Member) (found []string) {
+	t.Helper()
+	Must(t, filepath.WalkDir(m.Home+"/", func(path string, _ fs.DirEntry, _ error) error { // files come and go
+		if strings.Contains(path, "aside/") && filepath.Base(path) == "blocks.log" {
+			found = append(found, path)
+		}
+		return nil
+	}))
+	return found
 }

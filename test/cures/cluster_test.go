@@ -114,9 +114,10 @@ func (c *cluster) put(path, text string) string {
 	if strings.HasPrefix(text, "#!") {
 		mode = 0o700
 	}
-	if filepath.Base(path) == templateName {
+	switch name := filepath.Base(path); {
+	case name == templateName:
 		text = setup.Template(path, text)
-	} else {
+	case name != "space" && !strings.HasSuffix(name, ".sh"): // the stand-in or a shell reads those
 		text = setup.AsSaved(path, text)
 	}
 	c.must(os.Rename(files.WriteMode(c.T, filepath.Join(filepath.Dir(path), ".new"), text, mode), path))

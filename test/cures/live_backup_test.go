@@ -19,7 +19,7 @@ func liveBackups(c *cluster) {
 	c.awaitOutput("roundtable history", "the hook failed") // the alert may be gone: a sweep drops a failed first backup
 	c.set("backup.pre_hook", "", "backup.post_hook", quote(c.script("post", "touch "+in(c.last, "after"))),
 		"backup.repositories.other.url", quote("file://"+files.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
-	c.run(backUp + " && ls after ../other/*")
+	c.run(backUp + " && ls after " + c.Dir + "/other/*")
 	c.set("backup.volume_driver", quote(c.script("driver", "echo no-such-volume >&2; exit 1")))
 	c.expect("roundtable backup create --kind data --queue 1m --wait", "no-such-volume")
 }

@@ -32,8 +32,8 @@ func liveMember(c *cluster) {
 }
 
 func liveStarts(c *cluster) {
-	c.wrap(c.last, ". ./before")
-	before := c.put(in(c.last, "before"), "")
+	c.wrap(c.last, ". ./before.sh")
+	before := c.put(in(c.last, "before.sh"), "")
 	c.write(c.last, "node.start_timeout", `"1h"`)
 	c.up()
 	c.set("node.start_timeout", `"2s"`)

@@ -15,7 +15,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node/tx"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // TestThreeHostsOnTheSystemContract follows the guide with a real nodeos, on a chain with instant finality. A sandbox
@@ -41,7 +41,7 @@ func TestThreeHostsOnTheSystemContract(t *testing.T) {
 	for _, m := range hosts {
 		m.up().putProgram(nodeos, "/usr/bin/nodeos")
 		m.put(r.deb, "/root/")
-		m.bring(files.Read(t, b.KeyFile()), snapshot.File)
+		m.bring(setup.Load(t, b.KeyFile()), snapshot.File)
 		m.run("echo " + gateway + " peer1.example.net >> /etc/hosts")
 	}
 

@@ -52,8 +52,10 @@ func (b *sandbox) awaitWholeLogs(keeper *drill.Member) {
 		}
 		return nil
 	})
-	if aside, _ := filepath.Glob(filepath.Join(b.Dir, "*/node/data/aside/*/blocks")); len(aside) > 0 {
-		b.T.Errorf("got %v, want no block log set aside", aside)
+	for _, m := range b.Members {
+		if aside := box.BlockLogsAside(b.T, m); len(aside) > 0 {
+			b.T.Errorf("got %v, want no block log set aside", aside)
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"roundtable/node/tx"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 // The key of the only finalizer: the number 1, and so the curve's generator.
@@ -48,7 +49,7 @@ func newRealChain(t *testing.T, sections ...string) *realChain {
 	t.Helper()
 	nodeos, contracts := realNodeos(t)
 	b := box.New(t, built, drill.Options{Managers: 1, Readers: len(sections), Nodeos: nodeos})
-	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, b.KeyFile())))
+	key, err := k1.ParsePrivate(strings.TrimSpace(setup.Load(t, b.KeyFile())))
 	box.Must(t, err)
 	c := &realChain{Box: b, nodeos: nodeos, producer: nodeClient(t, b.Members[0]), key: key}
 

@@ -18,6 +18,7 @@ import (
 	"roundtable/node/tx"
 	"roundtable/test/box"
 	"roundtable/test/files"
+	"roundtable/test/setup"
 )
 
 const (
@@ -43,7 +44,7 @@ func newCluster(t *testing.T, mib int, own string) *cluster {
 		t.Skip("needs a real nodeos: set ROUNDTABLE_TEST_NODEOS")
 	}
 	b := box.New(t, built, drill.Options{Nodeos: nodeos, Managers: 2, Witnesses: 1})
-	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, b.KeyFile())))
+	key, err := k1.ParsePrivate(strings.TrimSpace(setup.Load(t, b.KeyFile())))
 	box.Must(t, err)
 	c := &cluster{
 		Box: b, holder: b.Members[0], standby: b.Members[1], key: key,

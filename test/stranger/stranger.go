@@ -24,6 +24,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/poll"
+	"roundtable/test/setup"
 )
 
 // Rogue starts a node outside the cluster until the test ends: it has the producer's key as KEY:, is connected to every member's node and
@@ -118,11 +119,8 @@ func (*Old) slots(log, verb, producer string) ([]uint64, error) {
 // run starts a node with the producer's key that is connected to every member's, and returns the URL of its API and the path of its log.
 func run(t *testing.T, s *drill.Sandbox, program, agent string, more ...string) (url, path string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(s.Dir, "producer.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	wif := strings.TrimSpace(string(text))
+	text := setup.Load(t, filepath.Join(s.Dir, "producer.key"))
+	wif := strings.TrimSpace(text)
 	key, err := k1.ParsePrivate(wif)
 	if err != nil {
 		t.Fatal(err)
