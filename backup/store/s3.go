@@ -170,6 +170,8 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 			"delete all but the oldest version of the object"}, true
 	case errors.Is(err, errListingStuck):
 		return diagnosis{code: Wrong, hint: "use a store that implements ListObjectsV2"}, true
+	case strings.Contains(err.Error(), "checksum did not match: algorithm"): // the library's error type is private
+		return diagnosis{code: Unreadable, hint: "the object has changed since it was stored: check the store's disks"}, true
 	case errors.Is(err, errUnguarded):
 		return diagnosis{code: Replaces,
 			hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
