@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,9 @@ func TestDoctorBesideRunningManagers(t *testing.T) {
 	for _, m := range b.Members {
 		b.Eventually(time.Minute, "doctor passes on "+m.ID, func(ctx context.Context) error {
 			// The exit code also depends on the checks that are left out.
-			out, _ := exec.CommandContext(ctx, filepath.Join(built, "roundtable"), "doctor", "--home", m.Home, "-o", "json").Output()
+			doctor := exec.CommandContext(ctx, filepath.Join(built, "roundtable"), "doctor", "--home", m.Home, "-o", "json")
+			doctor.Env = append(os.Environ(), b.Environment()...)
+			out, _ := doctor.Output()
 			var report struct {
 				Checks []struct{ Name, Status string }
 			}

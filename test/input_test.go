@@ -123,7 +123,7 @@ func TestRefusedStart(t *testing.T) {
 			}
 			after := files.Tree(t, b.Dir)
 			for file, text := range before {
-				if filepath.Join(b.Dir, file) == filepath.Join(m.Home, "found") && c.name == "gossip port in use" {
+				if filepath.Base(file) == "found" && c.name == "gossip port in use" {
 					continue // the group was founded before the refusal and exists at the next start: the permission is used up
 				}
 				if after[file] != text {

@@ -24,6 +24,7 @@ var (
 	nodeSection  = regexp.MustCompile(`(?m)^\[node\]\n`)
 	peersKey     = regexp.MustCompile(`(?m)^peers *= *\[([^\]]*)\].*\n`)
 	templateKey  = regexp.MustCompile(`(?m)^config_template *= *"([^"]+)"`)
+	configMapKey = regexp.MustCompile(`(?m)^config_map *=`)
 	quotedString = regexp.MustCompile(`"([^"]*)"`)
 	peerLine     = regexp.MustCompile(`(?m)^p2p-peer-address = (\S+)$`)
 )
@@ -37,7 +38,8 @@ func Apply(t files.TB, home string) {
 	}
 	configFile := filepath.Join(home, "config.toml")
 	config := Load(t, configFile)
-	if nodeSection.MatchString(config) { // a witness has none
+	takesTemplate := nodeSection.MatchString(config) && !configMapKey.MatchString(config) // a witness has no [node]
+	if takesTemplate {
 		config = moveToTemplate(t, home, config)
 	}
 	Save(t, configFile, config)
