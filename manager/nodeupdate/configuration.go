@@ -95,10 +95,10 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 	if local.Template, local.from, err = u.ownLines(); err != nil {
 		return local, b, err
 	}
-	u.written = new(local)
 	if err := u.checkEmptied(previous); err != nil {
 		return local, b, err
 	}
+	u.written = new(local)
 	text, err := textfile.Read(loggingFile(c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return local, b, fmt.Errorf("logging.json: %w", err)

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
@@ -90,12 +92,31 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 }
 
 // movedAhead lists the data that has already been moved to the folders of next, so that a node with the adopted
-// configuration would not find it.
+// configuration would not find it. It counts only data that it can see, since next may name a wrong folder.
 func (u *Updater) movedAhead(next configuration, v version) []nodedirs.Move {
+	next.Template = intendedLines(next.Template)
 	if _, err := next.lines(v); err != nil || u.configs.Folders == nil {
 		return nil
 	}
-	return u.storesOf(next, v).MovesTo(u.storesOf(u.adopted, v))
+	moves := u.storesOf(next, v).MovesTo(u.storesOf(u.adopted, v))
+	return slices.DeleteFunc(moves, func(m nodedirs.Move) bool { return m.Assumed })
+}
+
+// mistypedSetting matches a line that has a space or a colon in the place of "=".
+var mistypedSetting = regexp.MustCompile(`^\s*([a-z0-9-]+)[\s:]+`)
+
+// intendedLines returns what a template with invalid lines probably means. No node is started with the result.
+func intendedLines(template string) string {
+	var valid strings.Builder
+	for line := range strings.Lines(template) {
+		for _, reading := range []string{line, mistypedSetting.ReplaceAllString(line, "$1 = ")} {
+			if _, err := nodeargs.ParseINI(reading); err == nil {
+				valid.WriteString(reading)
+				break
+			}
+		}
+	}
+	return valid.String()
 }
 
 // checkAdoptedFolders returns why the node must not start with the adopted configuration and this version: its data

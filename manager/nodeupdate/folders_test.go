@@ -185,6 +185,42 @@ func TestAHalfFinishedMoveStartsNoNode(t *testing.T) {
 	wantRefusal(t, err, "state-dir")
 }
 
+func TestAMistypedTemplateStartsNoNodeWithoutItsMovedFiles(t *testing.T) {
+	for _, lines := range []string{"blocks-dir = DISK\n; moved\n", "blocks-dir DISK\n", "blocks-dir: DISK"} {
+		r, _ := newRigWithData(t)
+		disk := filepath.Join(t.TempDir(), "blocks")
+		r.Template(keepsEverything + strings.Replace(lines, "DISK", disk, 1))
+		wantBlocksIn(t, r.prepare(), r.blocks())
+		r.move(r.blocks(), disk)
+		if _, err := r.openHome(); err == nil || !strings.Contains(err.Error(), "would miss its block log") {
+			t.Errorf("%q: got %v, want a refusal that names the block log", lines, err)
+		}
+	}
+}
+
+func TestAWrongEditDoesNotHoldTheNodeBack(t *testing.T) {
+	for name, edit := range map[string]func(r *rig){
+		"a folder that cannot be read": func(r *rig) {
+			r.Template("state-dir = memory\nfinalizers-dir = " + r.File("not-a-folder", "text") + "\n")
+		},
+		"an emptied template, beside a state from long ago": func(r *rig) {
+			r.File("state/shared_memory.bin", "data", r.Cfg.Node.DataDir)
+			r.File("nodeos.ini", "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newIdleRig(t)
+			r.Template("state-dir = memory\n")
+			u := r.prepare()
+			edit(r)
+			u.checkDisk()
+			if _, err := u.Program(t.Context()); err != nil {
+				t.Errorf("got %v, want a start with the previous configuration", err)
+			}
+		})
+	}
+}
+
 func TestACopiedHomeDoesNotClaimTheOriginalsData(t *testing.T) {
 	original, _ := newRigWithData(t)
 	r := newIdleRig(t)

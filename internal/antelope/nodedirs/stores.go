@@ -61,6 +61,7 @@ type Move struct {
 	Option   string // such as "blocks-dir"
 	What     string // such as "block log"
 	From, To string
+	Assumed  bool // From cannot be read
 }
 
 // MovesTo lists the data in s that a node with the folders next would not find. An unreadable folder of s counts as
@@ -72,11 +73,12 @@ func (s Stores) MovesTo(next Stores) []Move {
 		if from == "" || to == "" || fsutil.SamePath(from, to) {
 			continue
 		}
-		if has, err := kind.isIn(from); !has && err == nil {
+		seen, err := kind.isIn(from)
+		if !seen && err == nil {
 			continue
 		}
 		if has, _ := kind.isIn(to); !has {
-			moves = append(moves, Move{Option: kind.option, What: kind.what, From: from, To: to})
+			moves = append(moves, Move{Option: kind.option, What: kind.what, From: from, To: to, Assumed: !seen})
 		}
 	}
 	return moves
