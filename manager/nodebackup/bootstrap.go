@@ -186,7 +186,9 @@ func (s *starter) tryBootstrap(ctx context.Context) error {
 	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
 		return err
 	}
-	_, _ = s.nextProgram(ctx) // completes the node's first configuration, and so its folders; its start reports an error
+	if err := s.checkFolders(ctx); err != nil {
+		return err
+	}
 	// Commit or roll back a pending bootstrap whose source is no longer configured.
 	if swap, ok := s.data.Unsettled(); ok && swap.Operation == 0 && swap.Backup != sourceLabel(s.cfg().Bootstrap) {
 		finish := s.data.PutBack
@@ -205,6 +207,16 @@ func (s *starter) tryBootstrap(ctx context.Context) error {
 		return err
 	}
 	return s.bootstrapFrom(ctx, v)
+}
+
+// checkFolders completes the node's first configuration, and so its folders. It fails if they are empty only because
+// the node's data is in others: a bootstrap would replace that data as soon as the operator has put it in place.
+func (s *starter) checkFolders(ctx context.Context) error {
+	_, err := s.nextProgram(ctx)
+	if held, ok := errors.AsType[*node.HeldError](err); ok && held.Cause == node.CauseConfig {
+		return err
+	}
+	return nil // the node's start reports any other error
 }
 
 func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {

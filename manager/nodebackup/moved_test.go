@@ -3,11 +3,15 @@ package nodebackup
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
+	"roundtable/test/noderig"
 )
 
 func TestARestoreIsRolledBackInAMovedHome(t *testing.T) {
@@ -58,5 +62,26 @@ func TestLeftoversAreReleasedWhateverTheHomesPath(t *testing.T) {
 		if files.Exists(t, path) {
 			t.Errorf("got %s, want it removed", path)
 		}
+	}
+}
+
+func TestNoBootstrapBeginsWhileTheDataIsInOtherFolders(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	r.head(2)
+	r.End()
+	r.Cfg.Bootstrap = config.Bootstrap{Genesis: filepath.Join(r.Cfg.Manager.Home, "genesis.json")}
+	r.Cfg.Node.DataDir = t.TempDir()
+	o := r.options()
+	o.Successor = true
+	p := noderig.Must[parts](t)(openParts(r.Cfg, new(localnode.Node), o))
+	p.updater.cluster.Store(fsm.New())
+
+	err := p.runner.starter.tryBootstrap(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "move the files") {
+		t.Errorf("got %v, want the steps to move the files", err)
+	}
+	if swap, begun := p.runner.data.Unsettled(); begun {
+		t.Errorf("got a start from the %s, want none", swap.Backup)
 	}
 }
