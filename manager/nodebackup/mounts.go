@@ -26,6 +26,23 @@ type folderMount struct {
 	Mount string `json:"mount"` // its mount point
 }
 
+// of returns a folder's entry. A folder that has a new path, such as a link in a moved home, is known by its target.
+func (r mountRecord) of(folder string) (folderMount, bool) {
+	if was, known := r[folder]; known {
+		return was, true
+	}
+	target := nodedirs.Resolve(folder)
+	if missing, err := os.Readlink(target); err == nil {
+		target = nodedirs.Resolve(nodedirs.Under(filepath.Dir(target), missing))
+	}
+	for _, was := range r {
+		if was.Real == target {
+			return was, true
+		}
+	}
+	return folderMount{}, false
+}
+
 func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
 
 // chainFolders returns the folders that must be present for the node to start safely.
@@ -53,7 +70,7 @@ func (s *starter) missingMountReason() string {
 	}
 	recordPath := nodedirs.Resolve(s.mountsPath())
 	for _, folder := range s.chainFolders() {
-		was, known := record[folder]
+		was, known := record.of(folder)
 		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
 		if known && !copied && was.isUnmounted(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; mount it and restart the service, "+

@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
+	"roundtable/test/files"
 )
 
 func TestWhichEmptyFoldersHaveLostTheirMount(t *testing.T) {
@@ -95,6 +96,39 @@ func TestTheNodeWaitsForItsFileSystem(t *testing.T) {
 	r.Until("up", func() bool { return r.Supervisor.Status().State == node.StateRunning })
 	if c := r.nodeContents(); c.First != 1 || r.head(0).HeadNum < 5 {
 		t.Errorf("got the data %+v, want the blocks from before", c)
+	}
+}
+
+// mountsOf7710519 is a mounts.json as that release writes it.
+const mountsOf7710519 = `{
+  "HOME/node/data/blocks": {
+    "real": "DISK/blocks",
+    "mount": "DISK"
+  },
+  "HOME/node/data/state": {
+    "real": "HOME/node/data/state",
+    "mount": "/"
+  }
+}
+`
+
+func TestAnEarlierRecordOfMountsHoldsTheNodeEvenInAMovedHome(t *testing.T) {
+	t.Parallel()
+	for _, moved := range []bool{false, true} {
+		h := newMovableHome(t, "home/snapshot.bin")
+		disk := nodedirs.Resolve(t.TempDir())
+		h.must(os.Symlink(filepath.Join(disk, "blocks"), h.path("home/node/data/blocks")))
+		h.write("home/backup/mounts.json", strings.NewReplacer("HOME", h.path("home"), "DISK", disk).Replace(mountsOf7710519))
+		if moved {
+			h.move()
+		}
+		if got, want := h.open().missingMountReason(), disk+" is not mounted"; !strings.HasPrefix(got, want) {
+			t.Errorf("moved = %t: got %q, want %q", moved, got, want)
+		}
+		files.Write(t, filepath.Join(disk, "blocks", "blocks.log"), "blocks")
+		if got := h.open().missingMountReason(); got != "" {
+			t.Errorf("moved = %t, with the blocks: got %q, want no objection", moved, got)
+		}
 	}
 }
 
