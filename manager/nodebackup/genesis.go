@@ -1,33 +1,67 @@
 package nodebackup
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 
 	"roundtable/durable"
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/usertext"
 	"roundtable/logkey"
 )
 
 // To reset a testnet, an operator deletes the node's data and replaces its genesis. The node must not then fall back to
 // the old chain's snapshots.
 
-// genesisRecordFile, in the journal folder, stores the SHA-256 of the genesis that the node last started with.
-const genesisRecordFile = "genesis.sha256"
+// The records of the genesis that the node last started with, in the journal folder.
+const (
+	genesisRecordFile  = "genesis.sha256"  // the SHA-256 of the file; earlier releases know nothing else
+	genesisContentFile = "genesis.content" // that checksum, a space, and the one of its content
+)
 
-// genesisSums returns the checksums of the configured and the recorded genesis, or "" if unknown.
-func (v survey) genesisSums() (configured, recorded string) {
-	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.oneOffArgs.path(optGenesis))); err == nil {
-		configured = fmt.Sprintf("%x", sha256.Sum256(text))
+// genesisSum identifies a genesis. An empty field is unknown.
+type genesisSum struct {
+	file    string
+	content string // the same whatever the file's encoding, line endings and white space
+}
+
+func sumOfGenesis(text []byte) genesisSum {
+	sum := genesisSum{file: fmt.Sprintf("%x", sha256.Sum256(text))}
+	var content bytes.Buffer
+	if json.Compact(&content, usertext.Decode(text)) == nil {
+		sum.content = fmt.Sprintf("%x", sha256.Sum256(content.Bytes()))
 	}
-	record, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has started once
-	return configured, string(record)
+	return sum
+}
+
+// replaces reports whether both genesis files are known, and differ by more than how they were saved.
+func (g genesisSum) replaces(earlier genesisSum) bool {
+	sameContent := g.content != "" && g.content == earlier.content
+	return g.file != "" && earlier.file != "" && g.file != earlier.file && !sameContent
+}
+
+// genesisSums returns the checksums of the configured and the recorded genesis.
+func (v survey) genesisSums() (configured, recorded genesisSum) {
+	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.oneOffArgs.path(optGenesis))); err == nil {
+		configured = sumOfGenesis(text)
+	}
+	file, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has started once
+	recorded.file = string(file)
+	both, _ := textlimit.ReadFile(v.paths.Journal(genesisContentFile)) // missing or outdated after an earlier release
+	if content, current := strings.CutPrefix(string(both), recorded.file+" "); current {
+		recorded.content = content
+	}
+	return configured, recorded
 }
 
 func (v survey) genesisReplaced() bool {
 	configured, recorded := v.genesisSums()
-	return configured != "" && recorded != "" && configured != recorded
+	return configured.replaces(recorded)
 }
 
 // recordGenesis records the genesis of a node that has started. A replacement genesis is recorded only after it has
@@ -35,12 +69,16 @@ func (v survey) genesisReplaced() bool {
 func (s *starter) recordGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()
-	passed := swap.Genesis != "" || v.bootstrap.Genesis == "" && swap.Snapshot == ""
+	passed := swap.Genesis != "" || (v.bootstrap.Genesis == "" && swap.Snapshot == "")
 	configured, recorded := v.genesisSums()
-	if configured == "" || configured == recorded || recorded != "" && !passed {
+	waiting := configured.replaces(recorded) && !passed
+	if configured.file == "" || configured == recorded || waiting {
 		return
 	}
-	if err := durable.Write(s.paths.Journal(genesisRecordFile), []byte(configured)); err != nil {
+	if err := errors.Join(
+		durable.Write(s.paths.Journal(genesisRecordFile), []byte(configured.file)),
+		durable.Write(s.paths.Journal(genesisContentFile), []byte(configured.file+" "+configured.content)),
+	); err != nil {
 		s.log.Warn("cannot record the node's genesis", logkey.Err, err)
 	}
 }
