@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -117,18 +118,28 @@ func serviceOf(home string) (instance.Name, error) {
 	name := instance.Of(home)
 	_, systemdErr := os.Stat("/run/systemd/system")
 	_, homeErr := os.Stat(home)
+	linkErr := checkHomeLink(home)
 	switch {
 	case err != nil:
 	case os.Geteuid() != 0:
 		err = exit.Usagef("run it with sudo", "only root can change services")
 	case home != name.Home():
 		err = exit.Usagef("omit --home, or use --instance", "no service runs the home %s", home)
-	case homeErr != nil && fsutil.IsLink(home):
-		err = exit.New(exit.Failed, "the home is a link that leads nowhere: "+homeErr.Error(),
-			"mount its disk, or create the folder that it points to")
+	case linkErr != nil:
+		err = linkErr
 	case systemdErr != nil || homeErr != nil:
 		err = exit.New(exit.Failed, "this needs systemd and Roundtable's package",
 			"install the package; or create a home with roundtable init --home DIR, and start it with roundtable run")
 	}
 	return name, err
+}
+
+// checkHomeLink fails for a home that is a link to a missing folder. Such a host may well have a member.
+func checkHomeLink(home string) error {
+	_, err := os.Stat(home)
+	if errors.Is(err, fs.ErrNotExist) && fsutil.IsLink(home) {
+		return exit.New(exit.Failed, home+" is a link that leads nowhere",
+			"mount its disk; or for a new member, create the folder that it points to")
+	}
+	return nil
 }

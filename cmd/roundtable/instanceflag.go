@@ -56,6 +56,9 @@ func selectInstance(cmd *cobra.Command) error {
 		return exit.From(exit.Usage, err)
 	}
 	home := filepath.Join(m.root, name.ConfiguredHome(filepath.Join(m.root, "etc")))
+	if err := checkHomeLink(home); err != nil {
+		return err
+	}
 	if _, err := os.Stat(home); errors.Is(err, fs.ErrNotExist) && cmd.Name() != "attach" { // attach creates the folder
 		return exit.Usagef("roundtable clusters lists the instances; to add one: roundtable instance add "+text,
 			"this host has no instance %q", text)
@@ -92,6 +95,9 @@ func (m machine) instanceNames() (names []string) {
 // instanceNote returns a note listing the instances if a command selected no cluster and found no manager.
 func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && conflictingFlag(cmd) == "" {
+		if err := checkHomeLink(filepath.Join(m.root, instance.DefaultHome)); err != nil {
+			return "note: " + err.Error() + "; is its disk mounted?\n"
+		}
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"
 		} else if names == "" && !hasDefaultCluster(m) {
