@@ -78,7 +78,9 @@ func openLocal(ctx context.Context, c *config.Config, sandboxClock *clock.Clock,
 }
 
 // countedPeers returns the node's configured peers that count for rule L7. It takes no lock.
-func (l *local) countedPeers() []string { return l.peers.counted(l.update.Peers()) }
+func (l *local) countedPeers() []string {
+	return l.peers.counted(l.update.Peers(), l.update.UncheckedPeers())
+}
 
 // status returns the node's and gate's state for the metrics. It takes no lock.
 func (l *local) status() api.Local {

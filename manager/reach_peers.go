@@ -35,11 +35,12 @@ func (b *peerBook) knownNames() netaddr.Names {
 	return nil
 }
 
-// counted returns the peers that count for rule L7.
-func (b *peerBook) counted(peers []string) []string {
+// counted returns the peers that count for rule L7. The unchecked ones do not until they have been judged: see
+// excusedPeers.
+func (b *peerBook) counted(peers, unchecked []string) []string {
 	ignored := b.ignored.Load()
 	if ignored == nil {
-		return peers
+		return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return slices.Contains(unchecked, peer) })
 	}
 	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return (*ignored)[options.HostPort(peer)] })
 }
@@ -98,20 +99,27 @@ func (m *manager) followPeers(ctx context.Context) {
 		ignored := maps.Clone(inside)
 		view, _ := m.local.Monitor.View()
 		var excused []string
-		if hasAllProducers(s, view) {
+		alone := hasAllProducers(s, view)
+		undecided := !m.cfg.Cluster.NoProducer && !knowsProducers(s, view)
+		if alone || undecided {
 			excused = excusedPeers(m.local.update.UncheckedPeers(), facts.peers, inside)
 		}
 		for _, peer := range excused {
 			ignored[peer] = true
 		}
 		book.ignored.Store(&ignored)
-		if len(excused) > 0 && view.PeersKnown && view.Peers == 0 && !warned {
+		if alone && len(excused) > 0 && view.PeersKnown && view.Peers == 0 && !warned {
 			warned = true
 			m.log.Warn("the node reaches none of its p2p peers, but stays fit because the chain has no other producer",
 				"peers", len(excused))
 		}
 		_ = clock.Sleep(ctx, clock.NextTick(reachInterval))
 	}
+}
+
+// knowsProducers reports whether both our producers and the chain's are known, which takes a moment after a start.
+func knowsProducers(s *fsm.State, view *node.View) bool {
+	return len(s.Cluster.Producers) > 0 && (view.ScheduleKnown || len(s.Round.Schedule) > 0)
 }
 
 // hasAllProducers reports whether every producer in the chain's schedule is known to be ours.

@@ -33,7 +33,7 @@ func TestOnlyOutsidePeersCount(t *testing.T) {
 		t.Helper()
 		inside = facts.insiders(inside)
 		book.ignored.Store(&inside)
-		if got := book.counted(facts.peers); !slices.Equal(got, want) {
+		if got := book.counted(facts.peers, nil); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", when, got, want)
 		}
 	}
@@ -61,6 +61,28 @@ func TestOnlyAChainsSoleProducerKeepsItsUncheckedPeers(t *testing.T) {
 	got := excusedPeers([]string{"old:1:blk", "removed:1"}, []string{"old:1:blk", "new:1"}, nil)
 	if want := []string{"old:1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestUncheckedPeersDoNotCountBeforeTheProducersAreKnown(t *testing.T) {
+	got := new(peerBook).counted([]string{"old:1", "new:1"}, []string{"old:1"})
+	if want := []string{"new:1"}; !slices.Equal(got, want) {
+		t.Errorf("at a manager's start: got %q, want %q", got, want)
+	}
+	for _, c := range []struct {
+		ours, schedule []string
+		want           bool
+	}{
+		{nil, []string{"ours"}, false},
+		{[]string{"ours"}, nil, false},
+		{[]string{"ours"}, []string{"ours", "theirs"}, true},
+	} {
+		s := fsm.New()
+		s.Cluster.Producers = c.ours
+		s.Round.Schedule = c.schedule
+		if got := knowsProducers(s, new(node.View)); got != c.want {
+			t.Errorf("%q in the schedule %q: got known = %t, want %t", c.ours, c.schedule, got, c.want)
+		}
 	}
 }
 
