@@ -9,6 +9,7 @@ import (
 	"roundtable/drill"
 	"roundtable/test/files"
 	"roundtable/test/poll"
+	"roundtable/test/setup"
 )
 
 func liveBackups(c *cluster) {
@@ -21,7 +22,11 @@ func liveBackups(c *cluster) {
 		"backup.repositories.other.url", quote("file://"+files.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
 	c.run(backUp + " && ls after " + c.Dir + "/other/*")
 	c.set("backup.volume_driver", quote(c.script("driver", "echo no-such-volume >&2; exit 1")))
-	c.expect("roundtable backup create --kind data --queue 1m --wait", "no-such-volume")
+	want := "no-such-volume"
+	if setup.IsCustom() {
+		want = "a volume driver copies only the data folder"
+	}
+	c.expect("roundtable backup create --kind data --queue 1m --wait", want)
 }
 
 // A snapshot waits for its block to become irreversible, which never happens here.

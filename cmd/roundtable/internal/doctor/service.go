@@ -33,9 +33,12 @@ func (e *exam) checkService(ctx context.Context) {
 		return
 	}
 	if home := name.Home(); fsutil.IsLink(home) && unit["StateDirectory"] != "" {
-		l.fail("roundtable home allow "+home+instance.Flag(home),
-			"%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
-		return // that command also changes the sandbox
+		fix := "roundtable home allow " + home + instance.Flag(home)
+		if unit["ActiveState"] != "active" {
+			l.fail(fix, "%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
+			return // that command also changes the sandbox
+		}
+		l.warn(fix, "%s may not start again, because %s is a link and the unit expects a folder", name.Unit(), home)
 	}
 	before := len(e.checks)
 	e.checkUnitStarts(l, name, unit)
