@@ -61,7 +61,11 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		l.await(key)
 	}
 	standby := b.Other(b.View().Holder())
-	for _, key := range []string{"backup.pre_hook", "backup.post_hook", "backup.volume_driver"} {
+	hooks := []string{"backup.pre_hook", "backup.post_hook"}
+	if !setup.IsCustom() { // a volume driver needs the default folders
+		hooks = append(hooks, "backup.volume_driver")
+	}
+	for _, key := range hooks {
 		l.setLive(standby, key, l.hook(standby, key))
 		run(box.Backup(wire.BackupRequest{Kind: "data", Member: standby.ID, Queue: "1m"}), key)
 		l.setLive(standby, key, nil)

@@ -19,11 +19,11 @@ func aMissingBackupKey(c *cluster) {
 func aMissingShare(c *cluster) {
 	c.up()
 	c.run(backUp + " && roundtable plan add proof --action verify --every 1d --retries 0")
-	c.run("mv ../backups ../unmounted")
+	c.run("cd " + c.Dir + " && mv backups unmounted")
 	c.expect(backUp, "failed")
 	c.expect("roundtable plan run proof --wait", "failed")
 	backup, plan := c.alert("backup_failed"), c.alert("plan_failed")
-	c.run("mv -T ../unmounted ../backups")
+	c.run("cd " + c.Dir + " && mv -T unmounted backups")
 	plan.follow("plan run", "NAME", plan.Subject).ends()
 	backup.follow("backup create").ends()
 }
@@ -59,7 +59,7 @@ func aHarmfulBucketRule(c *cluster) {
 
 func aDamagedBackup(c *cluster) {
 	c.up()
-	c.run(backUp + " && find ../backups -type f -path '*pack*' -exec truncate -s 10 {} +")
+	c.run(backUp + " && find " + c.Repository() + " -type f -path '*pack*' -exec truncate -s 10 {} +")
 	c.expect("roundtable backup verify latest --wait", "damaged")
 	a := c.alert("backup_damaged").follow("backup create")
 	c.run("roundtable backup verify latest --queue 1m --wait")

@@ -44,7 +44,7 @@ func TestTheWholeLayout(t *testing.T) {
 		settle()
 	}
 
-	right, wrong := b.Rest().P2P(), box.FreeAddress(t)
+	right, wrong := portOf(b.Rest().P2P()), portOf(box.FreeAddress(t)) // the setup may have given the host a name
 	before := []int{r1.nodePID(), r2.nodePID()}
 	for _, r := range relays {
 		r.replaceSetting(right, wrong)
@@ -62,6 +62,9 @@ func TestTheWholeLayout(t *testing.T) {
 	report := b.CheckSlots(false)
 	t.Logf("%d of %d slots were missed", len(report.MissedSlots), report.SlotsDue)
 }
+
+// portOf returns an address without its host, such as ":9876".
+func portOf(address string) string { return address[strings.LastIndexByte(address, ':'):] }
 
 func (r *relay) replaceSetting(from, to string) {
 	r.t.Helper()
