@@ -196,6 +196,9 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if dropped, err := nodehistory.DropBadIndexes(history.Dirs.StateHistory); len(dropped) > 0 {
 		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
 	}
+	if err := createSnapshotsFolder(history.Dirs); err != nil {
+		return nil, nil, err
+	}
 	if s.program.Launch != nil {
 		if s.program.Args, err = s.program.Launch(layout, s.program.Args); err != nil {
 			return nil, nil, err

@@ -56,6 +56,9 @@ func TestDoctorNamesMistakes(t *testing.T) {
 			file := p.write("node/data/blocks/blocks.log", "")
 			p.host.Access = func(path string, _ uint32) error { return map[string]error{file: syscall.EACCES}[path] }
 		}},
+		"snapshots below a missing folder": {failed, "nodeos config", "snapshots-dir: cannot create", func(p *patient) {
+			p.write("nodeos.ini", "snapshots-dir = "+p.home+"/missing/snapshots\n")
+		}},
 		"a config.ini in a home folder": {failed, "service", "ProtectHome hides /home/rt-test/config.ini", func(p *patient) {
 			p.edit(`"nodeos.ini"`, `"/home/rt-test/config.ini"`)
 			p.service("ProtectHome=yes")

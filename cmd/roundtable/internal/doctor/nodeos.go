@@ -10,6 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/alert"
 	"roundtable/internal/feature/peerlogs"
@@ -45,6 +46,7 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	case previewErr != nil && !e.skipIfInvalid(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
 		settings.failWith(previewErr, "correct node.config_template, or the file named in the error")
 	}
+	e.checkSnapshotsFolder(settings)
 	switch {
 	case !e.nodeIsDown():
 		e.checkRunningNodeos(program, settings)
@@ -58,6 +60,17 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	}
 	e.checkData(ctx)
 	e.checkRecovery(ctx)
+}
+
+// checkSnapshotsFolder finds a snapshots-dir that would hold the node back. A dry run uses other folders.
+func (e *exam) checkSnapshotsFolder(l line) {
+	if e.nodePreview == nil {
+		return
+	}
+	dirs := nodedirs.Of(e.cfg.Node.ConfigDir, e.nodePreview.DataDir, e.nodePreview.Settings())
+	if _, err := dirs.SnapshotsToCreate(); err != nil {
+		l.failWith(err, nodedirs.SnapshotsHint)
+	}
 }
 
 // checkBinaryTrusted reports whether the nodeos binary exists and no other user could have replaced it.
@@ -233,8 +246,8 @@ func (e *exam) checkData(ctx context.Context) {
 			l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
 				peerlogs.Explain(self.Head.Num))
 		case self.Peers == 0:
-			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peers",
-				self.Head.Num)
+			l.warn("check node.peers and p2p-peer-address in nodeos.ini, and that firewalls allow the p2p ports",
+				"the node is at block %d, and has no peers", self.Head.Num)
 		default:
 			l.ok("the node is at block %d, with %s", self.Head.Num, view.Plural(self.Peers, "peer"))
 		}
