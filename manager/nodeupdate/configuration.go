@@ -217,6 +217,8 @@ type configIndex struct {
 
 	// Folders are the node's folders of data at its last start. Those in the home are relative to it.
 	Folders nodedirs.Stores `json:"folders,omitempty"`
+	// Filled are the options in Folders whose folders have had data since that start.
+	Filled []string `json:"filled,omitempty"`
 	// UncheckedPeers are the peers that the node had under a release which knew only those in node.peers.
 	UncheckedPeers []string `json:"unchecked_peers,omitempty"`
 

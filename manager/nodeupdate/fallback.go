@@ -17,6 +17,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
+	if st.State == node.StateRunning {
+		u.noteFilled()
+	}
 	hash := cmp.Or(u.fallbackConfig(st), u.missedRollbackConfig(s, st), u.previousOverlayConfig(s, st))
 	// A lease held by an earlier manager process does not count: the other members are then waiting for this node,
 	// which may have the newest blocks.

@@ -72,7 +72,7 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 	last, next := u.lastStores(), u.storesOf(c, v)
 	moves := last.MovesTo(next)
 	if len(moves) == 0 {
-		return nil
+		return u.checkLost(last, next)
 	}
 	first := moves[0]
 	oldData, newData := last["data-dir"], next["data-dir"]
@@ -80,7 +80,8 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 		first = nodedirs.Move{Option: "node.data_dir", What: first.What, From: oldData, To: newData}
 		moves = moves[:1]
 	}
-	advice := "stop the service, move the files there, and start it again; to do without them, delete them"
+	advice := "stop the service, move the files there, and start it again; " +
+		"to do without them, delete them and create the new folder"
 	for _, other := range moves[1:] {
 		advice += "; likewise for " + other.Option
 	}
@@ -94,12 +95,19 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 // movedAhead lists the data that has already been moved to the folders of next, so that a node with the adopted
 // configuration would not find it. It counts only data that it can see, since next may name a wrong folder.
 func (u *Updater) movedAhead(next configuration, v version) []nodedirs.Move {
-	next.Template = intendedLines(next.Template)
-	if _, err := next.lines(v); err != nil || u.configs.Folders == nil {
+	next, valid := intendedConfig(next, v)
+	if !valid || u.configs.Folders == nil {
 		return nil
 	}
 	moves := u.storesOf(next, v).MovesTo(u.storesOf(u.adopted, v))
 	return slices.DeleteFunc(moves, func(m nodedirs.Move) bool { return m.Assumed })
+}
+
+// intendedConfig returns what an edit probably means, and whether the result can be read.
+func intendedConfig(edit configuration, v version) (configuration, bool) {
+	edit.Template = intendedLines(edit.Template)
+	_, err := edit.lines(v)
+	return edit, err == nil
 }
 
 // mistypedSetting matches a line that has a space or a colon in the place of "=".
@@ -129,6 +137,7 @@ func (u *Updater) checkAdoptedFolders(v version) error {
 	if err := u.checkFolders(u.adopted, v); err != nil {
 		return err
 	}
+	u.acceptEmptyFolders(u.storesOf(u.adopted, v))
 	if u.written == nil {
 		return nil
 	}

@@ -123,7 +123,9 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
 		u.configs.update(func(k *configIndex) {
 			k.Started = u.starting.Tag
-			k.Folders = u.portable(u.storesOf(u.adopted, u.starting))
+			stores := u.storesOf(u.adopted, u.starting)
+			k.Folders = u.portable(stores)
+			k.Filled = stores.WithData()
 		}),
 	); err != nil {
 		return err

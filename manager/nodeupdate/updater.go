@@ -147,11 +147,10 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if err := u.open(); err != nil {
 		return nil, err
 	}
-	if !u.Successor { // otherwise the node may be running, and is held back at its next start
-		// Holding the node back would not be enough: a bootstrap would fill the empty folders.
-		if err := u.checkAdoptedFolders(u.currentVersion()); err != nil {
-			return nil, err
-		}
+	// Holding the node back would not be enough: a bootstrap would fill the empty folders. But a successor's node may be
+	// running, and is held back at its next start.
+	if err := u.checkFoldersAtOpen(); err != nil && !u.Successor {
+		return nil, err
 	}
 	u.uncheckedPeers = u.configs.UncheckedPeers
 	u.publishView(func(*operations.UpdaterView) {})
