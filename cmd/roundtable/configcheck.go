@@ -14,6 +14,8 @@ import (
 	"roundtable/config"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/hint"
+	"roundtable/manager/nodeupdate"
+	"roundtable/node"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -54,6 +56,9 @@ nodeos' own options: a rollout tries those on a standby first.`,
 				con.environment = con.loadServiceEnvironment(filepath.Dir(file))
 			}
 		}
+		if err := checkHomeLink(filepath.Dir(file)); err != nil {
+			return err
+		}
 		dir, err := enterHome(filepath.Dir(file))
 		if err != nil {
 			return err
@@ -65,7 +70,7 @@ nodeos' own options: a rollout tries those on a standby first.`,
 func checkConfig(ctx context.Context, con *console, file string) error {
 	c, problems := doctor.Validate(file)
 	if problems == nil {
-		problems = errors.Join(checkOwnConfig(ctx, c), doctor.CheckKeyFiles(c), checkLastResortKey(c))
+		problems = errors.Join(checkOwnConfig(ctx, c), doctor.CheckKeyFiles(c), checkLastResortKey(c), checkDataFolders(c))
 	}
 	verdict := configCheckResult{File: file, OK: problems == nil, Problems: []configProblem{}}
 	for _, p := range config.Problems(problems) {
@@ -122,6 +127,18 @@ func checkLastResortKey(c *config.Config) error {
 		return nil
 	}
 	return doctor.CheckKeyFile(c, "last_resort.key_file", c.LastResort.KeyFile)
+}
+
+// checkDataFolders rejects a file with which the service would not start, because the node would miss its data.
+func checkDataFolders(c *config.Config) error {
+	refusal, refused := errors.AsType[*node.ConfigError](nodeupdate.CheckFolders(c))
+	if !refused {
+		return nil
+	}
+	if _, err := nodeupdate.PreviewStart(c); err == nil { // a start also applies the edits of nodeos.ini
+		return nil
+	}
+	return &config.Problem{File: c.File(), Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
 }
 
 // configWarnings returns the warnings for a valid file. envErr is the error from reading the environment file.

@@ -4,16 +4,20 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/instance"
+	"roundtable/manager/localnode"
+	"roundtable/manager/nodeupdate"
 )
 
 const witnessConfig = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
@@ -183,5 +187,38 @@ func TestConfigCheckReadsTheSigningKeys(t *testing.T) {
 	code, _, errs := command("config", "check", "--home", p.home)
 	if code != exit.Failed || !strings.Contains(errs, "signer.key_file") || strings.Contains(errs, truncated) {
 		t.Errorf("got exit code %d and %q, want 1 and signer.key_file without the key", code, errs)
+	}
+}
+
+func TestConfigCheckRefusesAFolderWithoutTheNodesData(t *testing.T) {
+	p := newPatient(t)
+	c, err := loadConfig(p.home)
+	must(t, err)
+	u, err := nodeupdate.Open(c, nodeupdate.Options{
+		Node: new(localnode.Node), Settings: localnode.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
+	})
+	must(t, err)
+	p.write("configs/kept.json", `{"adopted": "`+u.View().Config+
+		`", "folders": {"data-dir": "node/data", "blocks-dir": "node/data/blocks"}}`)
+	p.write("node/data/blocks/blocks.log", "data")
+	p.edit("\n[node]\n", "\n[node]\ndata_dir = \"other\"\n")
+	const want = "would leave its block log"
+	code, out, _ := command("config", "check", "--home", p.home, "--output", "json")
+	if code != exit.Failed || !strings.Contains(out, want) || !strings.Contains(out, `"node.data_dir"`) {
+		t.Errorf("got exit code %d and %q, want 1 and %q for node.data_dir", code, out, want)
+	}
+	p.write("nodeos.ini", "blocks-dir = "+p.home+"/node/data/blocks\n")
+	mustRun(t, "config", "check", "--home", p.home)
+}
+
+func TestAHomeThatIsADanglingLinkIsNamed(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "home")
+	must(t, os.Symlink("missing", home))
+	const want = "is a link that leads nowhere"
+	for _, args := range [][]string{{"run"}, {"doctor"}, {"config", "check"}} {
+		code, _, errs := command(append(args, "--home", home+"/")...)
+		if code != exit.Failed || !strings.Contains(errs, want) {
+			t.Errorf("%s: got exit code %d and %q, want 1 and %q", args, code, errs, want)
+		}
 	}
 }

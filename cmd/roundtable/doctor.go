@@ -47,6 +47,9 @@ not be made. The "deletion" check, which tests whether a bucket frees space, nev
 		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
 			"roundtable doctor --home /var/lib/roundtable --strict --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {
+		if err := checkHomeLink(homeOf(cmd)); err != nil {
+			return err
+		}
 		o, err := doctorOptions(cmd.Context(), con, homeOf(cmd))
 		if err != nil {
 			return err

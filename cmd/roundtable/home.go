@@ -137,7 +137,7 @@ func serviceOf(home string) (instance.Name, error) {
 // checkHomeLink fails for a home that is a link to a missing folder. Such a host may well have a member.
 func checkHomeLink(home string) error {
 	_, err := os.Stat(home)
-	if errors.Is(err, fs.ErrNotExist) && fsutil.IsLink(home) {
+	if errors.Is(err, fs.ErrNotExist) && fsutil.IsLink(filepath.Clean(home)) {
 		return exit.New(exit.Failed, home+" is a link that leads nowhere",
 			"mount its disk; or for a new member, create the folder that it points to")
 	}

@@ -50,6 +50,9 @@ The exit code is 0 after a clean stop, 1 if the manager could not start or had t
 a usage error. If the keeper crashes, it exits with SIGABRT.`,
 		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkHomeLink(home); err != nil {
+				return err
+			}
 			home, err := enterHome(home)
 			if err != nil {
 				return err
