@@ -99,6 +99,7 @@ func Examine(ctx context.Context, o Options) Report {
 
 	if e.cfg.HasNode() {
 		e.checkNodeos(ctx, previewErr)
+		e.checkNewSource()
 		e.checkOtherNodes()
 		e.checkCPU()
 		e.checkChain(ctx)

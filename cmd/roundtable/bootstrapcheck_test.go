@@ -1,0 +1,83 @@
+package main
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/internal/antelope/snapshotfile"
+)
+
+// snapshotOfChain returns a chain snapshot that has only a version and a chain id.
+func snapshotOfChain(t *testing.T, chainID string) string {
+	t.Helper()
+	id, err := hex.DecodeString(chainID)
+	must(t, err)
+	section := func(name, row string) string {
+		body := "\x01\x00\x00\x00\x00\x00\x00\x00eosio::chain::" + name + "\x00" + row
+		return string(binary.LittleEndian.AppendUint64(nil, uint64(len(body)))) + body
+	}
+	return snapshotfile.Magic + "\x01\x00\x00\x00" + section("chain_snapshot_header", "\x06\x00\x00\x00") +
+		section("global_property_object", string(id)) + strings.Repeat("\xff", 8)
+}
+
+// withNewSnapshot returns a member that has data, and a new snapshot of a chain in [bootstrap].
+func withNewSnapshot(t *testing.T, chainID string) *patient {
+	t.Helper()
+	p := newPatient(t)
+	p.edit(`genesis = "genesis.json"`, `snapshot = "new.bin"`)
+	p.write("new.bin", snapshotOfChain(t, chainID))
+	p.write("node/data/state/shared_memory.bin", "state")
+	return p
+}
+
+func TestASnapshotOfAnotherChainIsRefusedBeforeTheNodeStops(t *testing.T) {
+	const want = "belongs to another chain"
+	for state, status := range map[string]doctor.Status{"running": doctor.Warning, "stopped": doctor.Failed} {
+		p := withNewSnapshot(t, strings.Repeat("cd", 32))
+		c, err := loadConfig(p.home)
+		must(t, err)
+		if err := doctor.CheckBootstrap(c); err != nil {
+			t.Errorf("while the cluster's chain is unknown: got %v, want no refusal", err)
+		}
+		p.run(func(o *wire.Overview) { o.Members[0].Node = state })
+		if err := doctor.CheckBootstrap(c); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the check before a reload: got %v, want %q", err, want)
+		}
+		if got := mustRun(t, "config", "check", "--home", p.home); !strings.Contains(got, want) {
+			t.Errorf("config check: got %q, want %q in it", got, want)
+		}
+		p.expect(status, "chain data", want)
+
+		p.write("new.bin", snapshotOfChain(t, p.chainID))
+		if err := doctor.CheckBootstrap(c); err != nil {
+			t.Errorf("with a snapshot of the cluster's chain: got %v, want no refusal", err)
+		}
+	}
+}
+
+func TestDoctorWarnsThatANewSnapshotReplacesTheData(t *testing.T) {
+	for _, state := range []string{"running", "stopped"} {
+		p := withNewSnapshot(t, strings.Repeat("ab", 32))
+		p.run(func(o *wire.Overview) { o.Members[0].Node = state })
+		p.expect(doctor.Warning, "chain data", "replaces the node's data")
+	}
+}
+
+func TestConfigCheckDoesNotAnnounceAnAppliedSource(t *testing.T) {
+	p := newPatient(t)
+	p.edit(`genesis = "genesis.json"`, `snapshot = "https://example.com/s.bin.gz"`)
+	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot https://example.com/s.bin.gz"]}`)
+	state := filepath.Dir(p.write("elsewhere/shared_memory.bin", "state"))
+	for _, template := range []string{"state-dir = " + state, "state-dir = " + state + "\nthis is no option"} {
+		p.write("nodeos.ini", template)
+		_, out, errs := command("config", "check", "--home", p.home)
+		if strings.Contains(out+errs, "next reload") {
+			t.Errorf("with %q: got %q, want nothing about the source", template, out+errs)
+		}
+	}
+}
