@@ -40,6 +40,7 @@ type backups struct {
 	newestUsable   func() (node.SnapshotFile, error) // see starter.newestUsable
 	endNamedSource func()                            // see starter.endNamedSource
 	alarm          alarmFunc
+	readyTimeout   time.Duration // see checkReadyBriefly
 	now            func() time.Time
 	step           func(op string)
 	log            *slog.Logger
@@ -242,7 +243,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if err != nil || j.Stage != "" {
 		return err
 	}
-	if err := b.repos.checkReady(ctx, t, report); err != nil {
+	if err := b.checkReadyBriefly(ctx, t, report); err != nil {
 		return err
 	}
 	if err := b.node.LockSnapshots(ctx); err != nil {
@@ -315,6 +316,22 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		b.log.Warn("cannot keep the backup's chain snapshot as a local one", logkey.Err, err)
 	}
 	report(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
+	return nil
+}
+
+// readyTimeout is how long a snapshot backup waits for the test of its repository.
+const readyTimeout = 15 * time.Second
+
+// checkReadyBriefly tests the repository, but does not wait out an outage, because the member is unfit until its
+// snapshot is written. The upload waits instead, and reports a store that stays unavailable.
+func (b *backups) checkReadyBriefly(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+	brief, cancel := context.WithTimeout(ctx, b.readyTimeout)
+	defer cancel()
+	err := b.repos.checkReady(brief, t, report)
+	if err == nil || brief.Err() == nil || ctx.Err() != nil {
+		return err
+	}
+	b.log.Warn("the repository does not answer: making the chain snapshot first", "backup", t.Backup, logkey.Err, err)
 	return nil
 }
 

@@ -114,7 +114,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	b := &backups{
 		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
 		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable, endNamedSource: s.endNamedSource,
-		alarm: alarm, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
+		alarm: alarm, readyTimeout: readyTimeout, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
 	}
 	return &Runner{backups: b, starter: s, data: data}, nil
 }
