@@ -122,6 +122,9 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 	}
 }
 
+// earlyAlarmMillis is how long before a manager's start is recorded its first alarm may be.
+const earlyAlarmMillis = 30_000
+
 // alarmCausePresent reports whether the cause of an alarm is still present, according to the member's latest report.
 func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt int64) (present, known bool) {
 	m, isMember := s.State.Members[e.Subject]
@@ -142,6 +145,8 @@ func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt
 		return true, s.entryVersion(m.ID) >= configOKVersion && e.At >= m.Started
 	case problem != nil:
 		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older versions do not report it
+	case e.Kind == "alarm.bootstrap" && e.At < m.Started-earlyAlarmMillis:
+		return false, true // each manager raises this alarm anew if its own bootstrap fails
 	case e.Details().Cause == fsm.CauseNodeNotStarted:
 		ranSince := headAt > e.At
 		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started

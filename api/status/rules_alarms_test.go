@@ -37,6 +37,16 @@ func TestAlarmAlerts(t *testing.T) {
 				}
 			}
 		},
+		"a bootstrap alarm ends with its manager": func(f *fixture) {
+			f.apply(alarm("bootstrap", "b", fsm.CauseNodeNotStarted))
+			f.report(func(r *health.Report) { r.Node, r.Head.Slot = "failed", 0 }, "b")
+			for later, want := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
+				f.member("b", func(m *fsm.Member) { m.Started = now.Add(later).UnixMilli() })
+				if f.hasAlert("alarm.bootstrap") != want {
+					f.Errorf("a start %s after the alarm: got %v, want the alarm: %t", later, f.alerts(), want)
+				}
+			}
+		},
 		"an old alarm does not return when the node restarts": func(f *fixture) {
 			f.apply(alarm("dirty", "b", fsm.CauseNodeNotStarted))
 			f.report(func(r *health.Report) { r.Head.Slot += 2 }, "b")
