@@ -90,7 +90,8 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	bucket, err := store.Open(ctx, j.storeURL(), store.Options{
 		Env: j.Repository.Env, Outage: j.Outage, Limits: store.NewLimits(j.Repository.Upload, j.Repository.Download), MaxObject: maxObject,
 		Retry: func(r store.Retry) {
-			w.put(Line{Say: fmt.Sprintf("%s: %v; retrying in %s", r.What, r.Err, r.Pause.Round(time.Millisecond))})
+			// The delay comes first, because an operation's progress keeps only the beginning of a long text.
+			w.put(Line{Say: fmt.Sprintf("retrying in %s: %s: %v", r.Pause.Round(time.Millisecond), r.What, r.Err)})
 		},
 	})
 	if err != nil {
