@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
@@ -90,6 +91,29 @@ func TestReloadRefusesAMissingSnapshot(t *testing.T) {
 	code, out := command(t, "reload", "--home", m.Home)
 	if code != 1 || !strings.Contains(out, "would prevent the node from starting") {
 		t.Errorf("got exit code %d and %q, want a refusal because of the snapshot", code, out)
+	}
+	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || m.PID() != manager {
+		t.Errorf("got manager %d and the restarted nodes %q, want %d and none", m.PID(), restarted, manager)
+	}
+}
+
+func TestReloadRefusesASnapshotOfAnotherChain(t *testing.T) {
+	t.Parallel()
+	b := start(t, drill.Options{})
+	m := b.Get(b.View().Holder())
+	manager, nodes := m.PID(), b.NodePIDs()
+	section := func(name, row string) string {
+		body := "\x01\x00\x00\x00\x00\x00\x00\x00eosio::chain::" + name + "\x00" + row
+		return string(binary.LittleEndian.AppendUint64(nil, uint64(len(body)))) + body
+	}
+	files.Write(t, filepath.Join(m.Home, "other.bin"), snapshotfile.Magic+"\x01\x00\x00\x00"+
+		section("chain_snapshot_header", "\x06\x00\x00\x00")+section("global_property_object", strings.Repeat("x", 32))+
+		strings.Repeat("\xff", 8))
+	path := filepath.Join(m.Home, "config.toml")
+	files.Write(t, path, files.Read(t, path)+"\n[bootstrap]\nsnapshot = \"other.bin\"\n")
+	code, out := command(t, "reload", "--home", m.Home)
+	if code != 1 || !strings.Contains(out, "belongs to another chain") {
+		t.Errorf("got exit code %d and %q, want a refusal because of the snapshot's chain", code, out)
 	}
 	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || m.PID() != manager {
 		t.Errorf("got manager %d and the restarted nodes %q, want %d and none", m.PID(), restarted, manager)

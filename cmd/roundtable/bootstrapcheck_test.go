@@ -64,7 +64,17 @@ func TestDoctorWarnsThatANewSnapshotReplacesTheData(t *testing.T) {
 	for _, state := range []string{"running", "stopped"} {
 		p := withNewSnapshot(t, strings.Repeat("ab", 32))
 		p.run(func(o *wire.Overview) { o.Members[0].Node = state })
-		p.expect(doctor.Warning, "chain data", "replaces the node's data")
+		const want = "replaces the node's data"
+		p.expect(doctor.Warning, "chain data", want)
+		c, err := loadConfig(p.home)
+		must(t, err)
+		if err := doctor.BootstrapWarning(c); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the warning %v, want %q", err, want)
+		}
+		p.write("backup/bootstrap.json", `{"applied": ["chain snapshot `+c.Bootstrap.Snapshot+`"]}`)
+		if err := doctor.BootstrapWarning(c); err != nil {
+			t.Errorf("once it has been applied: got the warning %v, want none", err)
+		}
 	}
 }
 
