@@ -25,7 +25,7 @@ import (
 type customSetup struct {
 	t            *testing.T // the box's own, which outlasts its subtests
 	credentials  string     // the text of a member's env_file
-	proxyAddress string // the same in every network namespace
+	proxyAddress string     // the same in every network namespace
 	proxy        *setup.Proxy
 
 	mu      sync.Mutex
