@@ -35,7 +35,7 @@ func (l Layout) joinFirstBlock() (change string, err error) {
 	defer func() { err = errors.Join(err, log.Close()) }()
 	index, err := os.OpenFile(l.index(), os.O_RDWR, 0)
 	if err != nil {
-		return "", nil //nolint:nilerr // an interrupted append does not remove the index
+		return "", nil // an interrupted append does not remove the index
 	}
 	defer func() { err = errors.Join(err, index.Close()) }()
 	size, err := log.Seek(0, io.SeekEnd)
@@ -47,7 +47,7 @@ func (l Layout) joinFirstBlock() (change string, err error) {
 		return "", err
 	}
 	if mark, err := readPosition(log, strideHeaderSize); err != nil || mark != -1 {
-		return "", nil //nolint:nilerr // another format
+		return "", nil // another format
 	}
 	if size == strideHeaderSize && indexSize == 0 {
 		return "", nil

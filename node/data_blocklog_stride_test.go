@@ -9,7 +9,7 @@ import (
 )
 
 func TestJoinBlockLogAfterANewStride(t *testing.T) {
-	header := append(logHeader(3, 11)[:40], bytes.Repeat([]byte{0xff}, 8)...)
+	header := slices.Concat(logHeader(3, 11)[:40], bytes.Repeat([]byte{0xff}, 8))
 	place := binary.LittleEndian.AppendUint64(nil, uint64(len(header)))
 	whole := slices.Concat(header, bytes.Repeat([]byte{7}, 100), place)
 	withMore := slices.Concat(whole, bytes.Repeat([]byte{7}, 30))

@@ -90,7 +90,7 @@ func withoutTheLastMember(t *testing.T) (*sandbox, *drill.Member) {
 // joinFrom starts a member whose only source of data is a line of [bootstrap].
 func (b *sandbox) joinFrom(m *drill.Member, source string) {
 	b.T.Helper()
-	box.EditConfig(b.T, m, map[string]string{`"--genesis-json", "[^"]*", `: "", `\z`: "\n[bootstrap]\n" + source + "\n"})
+	box.EditConfig(b.T, m, map[string]string{`"--genesis-json", "[^"]*",`: "", `\z`: "\n[bootstrap]\n" + source + "\n"})
 	box.Must(b.T, b.StartMember(m))
 	b.AwaitHealthy()
 }

@@ -59,8 +59,8 @@ func (f *fullRun) casesOf(p plannedStep) cases {
 	return c
 }
 
-// setupOf returns the setup whose turn it is. If a step runs one of an even number of parts, the setup changes only after
-// all of them, because each part would otherwise always meet the same one.
+// setupOf returns the setup whose turn it is. If a step runs one of an even number of parts, the setup changes only
+// after all of them, because each part would otherwise always meet the same one.
 func setupOf(sample, oneIn int) string {
 	turn := sample
 	if oneIn > 0 && oneIn%2 == 0 {

@@ -21,7 +21,7 @@ func (d Dirs) SnapshotsToCreate() (string, error) {
 		return f.Option == "snapshots-dir" && filepath.IsAbs(f.Value)
 	})
 	if _, err := os.Stat(d.Snapshots); !absolute || !errors.Is(err, fs.ErrNotExist) {
-		return "", nil //nolint:nilerr // nodeos reports any other error
+		return "", nil // nodeos reports any other error
 	}
 	dir := filepath.Clean(d.Snapshots)
 	if fsutil.IsLink(dir) {

@@ -113,7 +113,7 @@ func measure(ctx context.Context, s *drill.Sandbox, minutes int) error {
 	if err != nil {
 		return err
 	}
-	fmt.Println("minute  holder  epoch  % of a core  MiB resident")
+	fmt.Fprintln(os.Stdout, "minute  holder  epoch  % of a core  MiB resident")
 	sum := 0.0
 	for minute := 1; minute <= minutes; minute++ {
 		if err := clock.Sleep(ctx, time.Minute); err != nil {
@@ -130,12 +130,12 @@ func measure(ctx context.Context, s *drill.Sandbox, minutes int) error {
 		}
 		percent := 100 * used.Seconds() / now.at.Sub(before.at).Seconds()
 		resident := float64(now.stats[lease.Holder].Resident) / (1 << 20)
-		fmt.Printf("%6d  %6s  %5d  %11.2f  %12.1f\n", minute, lease.Holder, lease.Epoch, percent, resident)
+		fmt.Fprintf(os.Stdout, "%6d  %6s  %5d  %11.2f  %12.1f\n", minute, lease.Holder, lease.Epoch, percent, resident)
 		sum += percent
 		before = now
 	}
 	mean := sum / float64(minutes)
-	fmt.Printf("mean: %.2f %% of a core\n", mean)
+	fmt.Fprintf(os.Stdout, "mean: %.2f %% of a core\n", mean)
 	if mean >= limitPercent {
 		return fmt.Errorf("the holder should use less than %d %% of a core", limitPercent)
 	}
