@@ -64,8 +64,8 @@ func (r *Record) isStray(n *running.Node) bool {
 	if n.Managed || fsutil.SamePath(n.DataDir, r.Data) || n.Started.Before(r.Launched.Add(-precision)) {
 		return false
 	}
-	return fsutil.SamePath(n.ConfigFile, r.Config) ||
-		overlap(n.All("producer-name"), r.Accounts) && overlap(signingKeys(n.Settings), r.Keys) && !startsPaused(n.Settings)
+	signsForUs := overlap(n.All("producer-name"), r.Accounts) && overlap(signingKeys(n.Settings), r.Keys)
+	return fsutil.SamePath(n.ConfigFile, r.Config) || (signsForUs && !startsPaused(n.Settings))
 }
 
 func overlap(a, b []string) bool {

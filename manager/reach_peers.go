@@ -108,7 +108,9 @@ func (m *manager) followPeers(ctx context.Context) {
 			ignored[peer] = true
 		}
 		book.ignored.Store(&ignored)
-		if alone && len(excused) > 0 && view.PeersKnown && view.Peers == 0 && !warned {
+		isExcused := alone && len(excused) > 0
+		reachesNobody := view.PeersKnown && view.Peers == 0
+		if isExcused && reachesNobody && !warned {
 			warned = true
 			m.log.Warn("the node reaches none of its p2p peers, but stays fit because the chain has no other producer",
 				"peers", len(excused))

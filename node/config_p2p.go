@@ -45,7 +45,9 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 // blocks.
 func endpointToReplace(endpoints []string, ours string) int {
 	_, ourPort, _ := options.SplitEndpoint(ours)
-	sameAddress, samePort, first := -1, -1, -1
+	sameAddress := -1
+	samePort := -1
+	first := -1
 	for i, e := range slices.Backward(endpoints) {
 		_, port, rest := options.SplitEndpoint(e)
 		if slices.Contains(strings.Split(rest, ":"), "trx") {
