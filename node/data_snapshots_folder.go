@@ -11,10 +11,10 @@ import (
 // createSnapshotsFolder creates an absolute snapshots-dir, or else holds the node back: nodeos would fail only after it
 // has opened its state, and be rebuilt in vain.
 func createSnapshotsFolder(dirs nodedirs.Dirs) error {
-	dir, err := dirs.SnapshotsToCreate()
+	dir, err := nodedirs.SnapshotsToCreate(dirs)
 	if err != nil {
 		why := func() string {
-			if _, err := dirs.SnapshotsToCreate(); err != nil {
+			if _, err := nodedirs.SnapshotsToCreate(dirs); err != nil {
 				return hint.Format(err.Error(), nodedirs.SnapshotsHint)
 			}
 			return ""

@@ -10,9 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"roundtable/test/servers"
-
 	"roundtable/backup"
+	"roundtable/test/servers"
 )
 
 func TestUploadsHaveContentMD5(t *testing.T) {

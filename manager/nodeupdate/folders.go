@@ -20,7 +20,7 @@ import (
 // storesOf returns the folders of data of a node with this configuration and version.
 func (u *Updater) storesOf(c configuration, v version) nodedirs.Stores {
 	setup := u.setupOf(c, v)
-	return nodedirs.Of(u.Config().Node.ConfigDir, setup.DataDir, setup.Settings()).Stores()
+	return nodedirs.StoresOf(nodedirs.Of(u.Config().Node.ConfigDir, setup.DataDir, setup.Settings()))
 }
 
 // portable makes the folders in the home relative to it, so that the record stays true if the home is moved or copied.
@@ -61,7 +61,7 @@ func (u *Updater) recordEarlierStart(previous configuration) error {
 		return slices.Contains(previous.Peers, peer)
 	})
 	return u.configs.update(func(k *configIndex) {
-		k.Folders = u.portable(nodedirs.Of(c.ConfigDir, c.DataDir, settings).Stores())
+		k.Folders = u.portable(nodedirs.StoresOf(nodedirs.Of(c.ConfigDir, c.DataDir, settings)))
 		k.UncheckedPeers = unchecked
 	})
 }

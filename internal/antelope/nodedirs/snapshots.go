@@ -16,7 +16,7 @@ import (
 // SnapshotsToCreate returns the folder that must be created before nodeos starts, or "". nodeos creates a relative
 // snapshots-dir, but not an absolute one. It is an error if the folder cannot be created, or if its parent is missing
 // too, as on a disk that is not mounted.
-func (d Dirs) SnapshotsToCreate() (string, error) {
+func SnapshotsToCreate(d Dirs) (string, error) {
 	absolute := slices.ContainsFunc(d.optionFolders, func(f Folder) bool {
 		return f.Option == "snapshots-dir" && filepath.IsAbs(f.Value)
 	})

@@ -34,8 +34,8 @@ var storeKinds = []storeKind{
 	{"snapshots-dir", "local chain snapshots", "local", regexp.MustCompile(`\.bin$`)},
 }
 
-// Stores returns the node's folders of data, without those of plugins that are off.
-func (d Dirs) Stores() Stores {
+// StoresOf returns the node's folders of data, without those of plugins that are off.
+func StoresOf(d Dirs) Stores {
 	stores := Stores{
 		"data-dir":            d.Data, // only the base of the others
 		"blocks-dir":          d.Blocks,

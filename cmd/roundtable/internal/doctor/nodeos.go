@@ -68,7 +68,7 @@ func (e *exam) checkSnapshotsFolder(l line) {
 		return
 	}
 	dirs := nodedirs.Of(e.cfg.Node.ConfigDir, e.nodePreview.DataDir, e.nodePreview.Settings())
-	if _, err := dirs.SnapshotsToCreate(); err != nil {
+	if _, err := nodedirs.SnapshotsToCreate(dirs); err != nil {
 		l.failWith(err, nodedirs.SnapshotsHint)
 	}
 }
