@@ -90,6 +90,9 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 		if p := peers[id]; !p.Alive || p.Report.Incarnation != m.Incarnation || isReaderWithStoppedNode(p) {
 			continue
 		}
+		if downForMaintenance(m, peers[id]) {
+			continue
+		}
 		if !ok || !m.HasNode() || !h.Runs.Auto || h.Runs.Offers == "" || h.Runs.Offers == h.Runs.Config || h.Runs.Overlaid != s.Cluster.Overlaid {
 			continue
 		}
@@ -99,6 +102,12 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 		offers[id] = h.Runs.Offers
 	}
 	return offers
+}
+
+// downForMaintenance reports whether a member is in maintenance, and its node is not running. Automatic operations
+// leave such a node alone: somebody may be working on its data, and its manager may refuse to start it.
+func downForMaintenance(m fsm.Member, p health.Peer) bool {
+	return m.Maintenance && p.Report.Node != "running"
 }
 
 // RolloutAfter returns the earliest time of a member's next automatic rollout; zero unless it is rate-limited. A new
@@ -251,6 +260,10 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 			delete(c.next, id)
 		}
 		if busy || !runsWrong(h, h.Runs) || !p.Alive || p.Report.Incarnation != s.Members[id].Incarnation || s.Lease.Open() && s.Lease.Holder == id {
+			delete(c.since, id)
+			continue
+		}
+		if downForMaintenance(s.Members[id], p) {
 			delete(c.since, id)
 			continue
 		}

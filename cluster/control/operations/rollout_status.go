@@ -109,6 +109,8 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return blocked("%s is not alive", id)
 	case isReaderWithStoppedNode(p.peers[id]):
 		return blocked("the reader of %s keeps its node stopped", id)
+	case downForMaintenance(s.Members[id], p.peers[id]):
+		return blocked("%s is in maintenance, and its node is not running", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
 	case tried && last.Outcome != fsm.Done && outcomeApplies(s, last, id) &&

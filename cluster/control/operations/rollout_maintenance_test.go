@@ -1,0 +1,72 @@
+package operations
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/fsm"
+)
+
+func TestARolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
+	for state, want := range map[string][]string{
+		"running":  {"a", "b", "c"},
+		"stopping": {"a", "c"},
+		"stopped":  {"a", "c"},
+		"failed":   {"a", "c"},
+	} {
+		t.Run(state, func(t *testing.T) {
+			s, peers := world()
+			s.Homes = map[string]fsm.Home{}
+			for _, id := range []string{"a", "b", "c"} {
+				s.Homes[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1", Config: "old", Offers: "new", Auto: true}}
+			}
+			b := s.Members["b"]
+			b.Maintenance = true
+			s.Members["b"] = b
+			peer := peers["b"]
+			peer.Report.Node = state
+			peers["b"] = peer
+
+			got := slices.Sorted(maps.Keys(planRollout(s, peers, testNow)))
+			if !slices.Equal(got, want) {
+				t.Fatalf("got a rollout to %v, want %v", got, want)
+			}
+
+			for _, id := range got {
+				s.Homes[id] = fsm.Home{Config: "new", Runs: fsm.Runs{Tag: "v1", Config: "new", Auto: true}}
+			}
+			status := StatusOfRollout(s, peers, testNow)
+			blocked := status.State == RolloutBlocked && strings.Contains(status.Reason, "b is in maintenance")
+			if blocked != (state != "running") {
+				t.Errorf("got the status %+v after the rollout", status)
+			}
+		})
+	}
+}
+
+func TestAWrongVersionIsCorrectedOnlyAfterTheMaintenance(t *testing.T) {
+	for maintenance, want := range map[bool]int{true: 0, false: 1} {
+		s, peers := world()
+		s.Homes = map[string]fsm.Home{"b": {Tag: "v2", Runs: fsm.Runs{Tag: "v1"}}}
+		b := s.Members["b"]
+		b.Maintenance = maintenance
+		s.Members["b"] = b
+		peer := peers["b"]
+		peer.Report.Node = "stopped"
+		peers["b"] = peer
+
+		m := newMachine(t, newGroup(s, peers), "a", incA)
+		c := &wrongVersionController{Coordinator: m.Coordinator}
+		m.reconcile(t, c)
+		c.since["b"] = testNow.Add(-time.Minute)
+		m.reconcile(t, c)
+
+		s, _ = m.group.View()
+		if got := len(s.RunningOperations()); got != want {
+			t.Errorf("maintenance %t: got %d restarts, want %d", maintenance, got, want)
+		}
+	}
+}
