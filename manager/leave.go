@@ -55,7 +55,7 @@ func (m *manager) addStopDelaySteps(context.Context) error {
 // steps release the lease immediately.
 func (m *manager) handOffForReload(ctx context.Context) error {
 	s, _ := m.cluster.View()
-	if !m.opts.Keeper.KeepsNode() || !m.control.Holds(s.Lease) || s.Cluster.Maintenance {
+	if !m.opts.Keeper.KeepsNode() || !m.control.Holds(s.Lease) {
 		return nil
 	}
 	id, err := m.control.Handoff(ctx, "", "safe", "")
@@ -119,7 +119,7 @@ func (m *manager) leave(ctx context.Context) error {
 func (m *manager) transferKeyBeforeLease(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
-	if m.control.Holds(s.Lease) && (s.Cluster.Maintenance || !slices.ContainsFunc(m.control.Candidates(), standby)) {
+	if m.control.Holds(s.Lease) && !slices.ContainsFunc(m.control.Candidates(), standby) {
 		return m.transferKey(ctx)
 	}
 	return nil

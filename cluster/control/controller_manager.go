@@ -302,9 +302,8 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 }
 
 // StepAside gives up production before this manager stops. It hands off to the best standby. If there is none or the
-// handoff fails, it releases the lease, so that the others need not wait for it to expire. While the cluster is in
-// maintenance it always releases, and production waits until this member returns or an operator intervenes. It returns
-// when this member no longer holds the lease, or with ctx's error. The node may then be stopped.
+// handoff fails, it releases the lease, so that the others need not wait for it to expire. It returns when this
+// member no longer holds the lease, or with ctx's error. The node may then be stopped.
 func (m *Manager) StepAside(ctx context.Context) error {
 	asked := false
 	m.stopping.Store(true)
@@ -321,8 +320,6 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		case running: // a handoff is running, possibly the one we need
 		case asked:
 			return m.releaseOnStop(ctx, l, "the manager is stopping")
-		case s.Cluster.Maintenance:
-			return m.releaseOnStop(ctx, l, "the manager is stopping; the cluster is in maintenance, so production waits for it to come back")
 		default:
 			asked = true
 			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {

@@ -22,6 +22,16 @@ func vacant(s *fsm.State, now chain.Slot) bool {
 	return !l.Open() || s.Members[l.Holder].Incarnation != l.Incarnation || now > l.Last
 }
 
+// failoverPaused reports whether the cluster's maintenance keeps the lease with its last holder. That applies to a
+// holder that has failed. A clean stop is an operator's request to move production, and it still stands if the holder
+// could only release the lease: its handoff failed, or its version starts none in maintenance.
+func failoverPaused(s *fsm.State, peers map[string]health.Peer) bool {
+	l := s.Lease
+	last := peers[l.Holder].Report
+	stoppedCleanly := l.Released && last.Leaving && last.Incarnation == l.Incarnation
+	return s.Cluster.Maintenance && !stoppedCleanly
+}
+
 // stranded reports whether the lease is vacant and no failover is going to fill it.
 func stranded(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 	if s.Lease.Epoch == 0 || !vacant(s, chain.SlotAt(now.UnixMilli())) {

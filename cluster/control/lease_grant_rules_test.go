@@ -46,13 +46,43 @@ func TestWhoGetsAnExpiredLease(t *testing.T) {
 		"the state has that block":      {all(hardForkAt(200, 0), func(c *scene) { c.s.LastBlock.Num = 200 }), "hard fork"},
 		"one member has just passed it": {hardForkAt(200, 109, "c"), "hard fork"},
 		"the others stay behind":        {hardForkAt(200, 40, "c", "b"), "grant to c"},
-	}.check(t, atSlot(110), func(c *scene) string {
-		d := planLease(c.input())
-		if d.grant != nil {
-			return "grant to " + d.grant.Holder
+	}.check(t, atSlot(110), leaseOutcome)
+}
+
+// leaseOutcome returns who gets the lease, or why nobody does.
+func leaseOutcome(c *scene) string {
+	d := planLease(c.input())
+	if d.grant != nil {
+		return "grant to " + d.grant.Holder
+	}
+	return d.reason
+}
+
+func TestOnlyARestoreThatTookEffectGivesUpFinalBlocks(t *testing.T) {
+	const granted, heldBack = "grant to c", "behind our last final block"
+	restore := func(outcome fsm.Outcome, step string, part fsm.Part) func(*scene) {
+		return func(c *scene) {
+			part.Member = "c"
+			c.s.Operations = restores(150, "c", false)
+			c.s.Operations[0].Outcome = outcome
+			c.s.Operations[0].Steps = []fsm.Step{{Name: step, Parts: []fsm.Part{part}}}
 		}
-		return d.reason
-	})
+	}
+	answers := fsm.Part{Percent: 50}
+	checking := restore(fsm.Running, fsm.StepReplace, answers)
+	rows[string]{
+		"asked for":             {restore(fsm.Running, fsm.StepValidate, fsm.Part{}), heldBack},
+		"fetched":               {restore(fsm.Running, fsm.StepFetch, fsm.Part{Percent: 100, Ended: 1}), heldBack},
+		"not yet replaced":      {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 10}), heldBack},
+		"its node is checked":   {checking, granted},
+		"being canceled":        {all(checking, func(c *scene) { c.s.Operations[0].Task.Cancel = true }), heldBack},
+		"its check has failed":  {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 50, Ended: 1, Fault: "no"}), heldBack},
+		"done":                  {restore(fsm.Done, fsm.StepReplace, fsm.Part{Percent: 100, Ended: 1}), granted},
+		"failed before a fetch": {restore(fsm.Failed, fsm.StepFetch, fsm.Part{}), heldBack},
+		"failed":                {restore(fsm.Failed, fsm.StepReplace, answers), heldBack},
+		"canceled":              {restore(fsm.Canceled, fsm.StepReplace, answers), heldBack},
+		"expired":               {restore(fsm.Expired, fsm.StepReplace, answers), heldBack},
+	}.check(t, all(atSlot(110), func(c *scene) { c.s.Final = blockOf(200) }), leaseOutcome)
 }
 
 func TestTheRangeOfAGrant(t *testing.T) {

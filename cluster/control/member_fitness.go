@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/feature/serving"
 	"roundtable/internal/feature/trial"
 )
@@ -247,8 +248,23 @@ func lastSignedSlot(s *fsm.State) chain.Slot {
 // implies consent to lose newer blocks. A node restored while we were signing must catch up first.
 func restoredByOperator(s *fsm.State, id string) bool {
 	return slices.ContainsFunc(s.Remembered(), func(o fsm.Operation) bool {
-		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots
+		if o.Kind != fsm.KindRestore || o.Task == nil || o.Task.Member != id || o.Task.Auto {
+			return false
+		}
+		signingHadStopped := chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots
+		return signingHadStopped && restoreTookEffect(o)
 	})
+}
+
+// restoreTookEffect reports whether a restore's node runs on the restored data. That is so before the restore is done:
+// its health check waits for new blocks, which this node may have to produce itself.
+func restoreTookEffect(o fsm.Operation) bool {
+	if o.Outcome != fsm.Running {
+		return o.Outcome == fsm.Done
+	}
+	step := o.Current()
+	part, _ := step.Part(o.Task.Member)
+	return step.Name == fsm.StepReplace && part.Percent >= opstep.NodeAnswersPercent && part.Fault == "" && !o.Task.Cancel
 }
 
 // CompareBool sorts false before true.

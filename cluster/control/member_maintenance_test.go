@@ -1,8 +1,10 @@
 package control
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"roundtable/cluster/health"
@@ -17,7 +19,7 @@ func inMaintenance() (*group, *fsm.State) {
 	return g, s
 }
 
-// TestMaintenanceMovesNothing tries every path that moves the lease while the cluster is in maintenance.
+// TestMaintenanceMovesNothing tries every automatic move of the lease while the cluster is in maintenance.
 func TestMaintenanceMovesNothing(t *testing.T) {
 	t.Run("the running holder extends", func(t *testing.T) {
 		g, _ := inMaintenance()
@@ -51,20 +53,6 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 		d := planLease(leaseInput{state: s, peers: g.Reports, now: 110, at: testNow, since: 10, offsets: map[string]time.Duration{"b": 0, "c": 0}})
 		if d.grant == nil || d.grant.Holder != "a" {
 			t.Errorf("got %+v, want a grant to a", d)
-		}
-	})
-	t.Run("the holder stops: it gives up, and hands to nobody", func(t *testing.T) {
-		g, _ := inMaintenance()
-		m := newMachine(t, g, "a", incA)
-		m.permit(t)
-		if err := m.StepAside(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if l := g.State.Lease; !l.Released || l.Holder != "a" || len(g.State.Operations) != 0 {
-			t.Errorf("%+v, %d operations", l, len(g.State.Operations))
-		}
-		if r := g.BeforeLast; r.Fit || r.Reason != "its manager is stopping" { // otherwise the leader would grant the lease to it again at once
-			t.Errorf("told before: %+v", r)
 		}
 	})
 	t.Run("the holder is cut off: it keeps what nobody would take over", func(t *testing.T) {
@@ -104,6 +92,52 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAStoppingHolderHandsOverInMaintenance(t *testing.T) {
+	for want, excluded := range map[string][]string{"b": nil, "c": {"a", "b"}, "": {"b", "c"}} {
+		synctest.Test(t, func(t *testing.T) {
+			g, s := inMaintenance()
+			for _, id := range excluded {
+				member := s.Members[id]
+				member.Maintenance = true
+				s.Members[id] = member
+			}
+			m := newMachine(t, g, "a", incA)
+			m.permit(t)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second) // no leader drives the handoff here
+			defer cancel()
+			if err := m.StepAside(ctx); want == "" && err != nil {
+				t.Fatal(err)
+			}
+			got := ""
+			if o, ok := g.State.HandoffOf("a"); ok {
+				got = o.Handoff.To
+			}
+			if got != want || !g.State.Lease.Released {
+				t.Errorf("%v in maintenance: got a handoff to %q and lease %+v, want %q", excluded, got, g.State.Lease, want)
+			}
+			if r := g.BeforeLast; r.Fit || !r.Leaving { // otherwise the leader would grant the lease to it again at once
+				t.Errorf("reported before the release: %+v", r)
+			}
+		})
+	}
+}
+
+// The holder's handoff may have failed, or it may be of a version that only releases the lease in maintenance.
+func TestALeaseThatACleanStopReleasedMovesInMaintenance(t *testing.T) {
+	leaving := reports("a", func(r *health.Report) { r.Leaving = true })
+	excluded := func(id string) func(*scene) { return record(id, func(m *fsm.Member) { m.Maintenance = true }) }
+	base := all(atSlot(110), nodeOf("a", "stopped"), func(c *scene) { c.s.Cluster.Maintenance = true })
+	rows[string]{
+		"while it stops":              {all(leaseReleased, leaving), "grant to b"},
+		"after it has stopped":        {all(leaseReleased, leaving, dead("a")), "grant to b"},
+		"a standby is in maintenance": {all(leaseReleased, leaving, excluded("b")), "grant to c"},
+		"both are":                    {all(leaseReleased, leaving, excluded("b"), excluded("c")), "no fit candidate"},
+		"only its node has failed":    {leaseReleased, "the cluster is in maintenance"},
+		"it has released nothing":     {all(leaving, dead("a")), "the cluster is in maintenance"},
+		"a later process stops":       {all(leaseReleased, leaving, replacedProcess("a")), "the cluster is in maintenance"},
+	}.check(t, base, leaseOutcome)
 }
 
 // TestAMemberInMaintenance gets no lease automatically, accepts a planned handoff, and as the holder continues.

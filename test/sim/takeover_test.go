@@ -86,7 +86,7 @@ func TestYieldGrantsNothing(t *testing.T) {
 // over itself, both before and after its range has run out.
 func TestHandoffDuringMaintenance(t *testing.T) {
 	for _, fault := range []step{
-		{Kind: "kill"}, {Kind: "stop"}, {Kind: "kill-node"}, {Kind: "freeze"}, {Kind: "freeze-manager"}, {Kind: "disk-stall"},
+		{Kind: "kill"}, {Kind: "kill-node"}, {Kind: "freeze"}, {Kind: "freeze-manager"}, {Kind: "disk-stall"},
 		{Kind: "partition"}, {Kind: "partition", Way: "in"}, {Kind: "partition", Way: "out"},
 	} {
 		for i, delay := range []time.Duration{1200 * time.Millisecond, 15 * time.Second} {
@@ -99,6 +99,31 @@ func TestHandoffDuringMaintenance(t *testing.T) {
 	}
 }
 
+// TestACleanStopInMaintenanceMissesNoSlot, wherever in the round it comes. A member that is in maintenance itself gets
+// no lease.
+func TestACleanStopInMaintenanceMissesNoSlot(t *testing.T) {
+	for _, position := range []chain.Slot{0, 5, 11, 20, 34} {
+		t.Run(fmt.Sprint("slot ", position), func(t *testing.T) {
+			scenario(t, 3, func(w *world) error {
+				holder := w.holder()
+				standbys := w.others(holder)
+				_, ofCluster := w.propose(fsm.PatchCluster{Maintenance: new(true)})
+				_, ofMember := w.propose(fsm.SetMember{ID: standbys[0].id, Maintenance: new(true)})
+				if err := errors.Join(ofCluster, ofMember, w.pass(time.Second), w.untilPosition(position)); err != nil {
+					return err
+				}
+				from := uint64(chain.SlotAt(time.Now().UnixMilli()))
+				stop := step{Kind: "stop", Who: holder.id, For: span(time.Minute)}
+				if err := errors.Join(w.begin(stop), w.pass(5*time.Second), w.signsAlone(standbys[1].id)); err != nil {
+					return err
+				}
+				_, ended := w.propose(fsm.SetMember{ID: standbys[0].id, Maintenance: new(false)})
+				return errors.Join(ended, w.gapless(from), w.rest(), w.settle())
+			})
+		})
+	}
+}
+
 // TestHandoffAtTheEndOfAWindow: the new lease may begin with a last slot that is already over. The target is not to blame.
 func TestHandoffAtTheEndOfAWindow(t *testing.T) {
 	for position := chain.Slot(5); position < chain.WindowSlots; position++ {
@@ -107,7 +132,7 @@ func TestHandoffAtTheEndOfAWindow(t *testing.T) {
 				if err := w.untilPosition(position); err != nil {
 					return err
 				}
-				return w.handsOffInMaintenance(step{Kind: "stop"}, 1200*time.Millisecond, "now")
+				return w.handsOffInMaintenance(step{Kind: "kill-node"}, 1200*time.Millisecond, "now")
 			})
 		})
 	}
@@ -119,7 +144,7 @@ func (w *world) handsOffInMaintenance(fault step, delay time.Duration, when stri
 		return err
 	}
 	s, _ := target.cluster.View()
-	if err := holder.cluster.WaitIndex(ctx, s.Index); err != nil { // a holder that stops without knowing of it hands off
+	if err := holder.cluster.WaitIndex(ctx, s.Index); err != nil {
 		return err
 	}
 	fault.Who, fault.For = holder.id, span(time.Minute)

@@ -287,7 +287,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	keep, cancelSettle := c.withNodeStallTimeout(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
 	defer cancelSettle()
 	if err != nil {
-		if back := c.restorePreviousData(keep, t); back != nil {
+		if back := c.restorePreviousData(ctx, keep, j, t); back != nil {
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
 		err = fmt.Errorf("%w; its node has its previous data again", err)
@@ -307,19 +307,35 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 }
 
 // restorePreviousData rolls back a restore. It first releases the lease, which this member may have been granted before
-// its health check if no other member could produce.
-func (c *taskMember) restorePreviousData(ctx context.Context, t BackupTask) error {
+// its health check if no other member could produce. The rollback runs under keep, which outlasts the step's ctx.
+func (c *taskMember) restorePreviousData(ctx, keep context.Context, j *stepRun, t BackupTask) error {
 	c.stopMu.Lock()
 	defer c.stopMu.Unlock()
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
+	j.report(0, "its node returns to its previous data")
 	s, _ := c.cluster.View()
 	if c.lease.Holds(s.Lease) {
-		if err := c.lease.Release(ctx, s.Lease, "a restore failed, and its node returns to its previous data"); err != nil {
+		if err := c.lease.Release(keep, s.Lease, "a restore failed, and its node returns to its previous data"); err != nil {
 			c.log.Warn("releasing the lease failed; the gate is closed", logkey.Err, err)
 		}
 	}
-	return c.backups.Settle(ctx, t, true)
+	err := c.backups.Settle(keep, t, true)
+	c.awaitWithdrawnProgress(ctx, j)
+	return err
+}
+
+// awaitWithdrawnProgress waits until the state no longer says that the node runs on the restored data. Until then, the
+// leader would take the restore for consent to give up final blocks, and grant the lease to a node with its old data.
+func (c *taskMember) awaitWithdrawnProgress(ctx context.Context, j *stepRun) {
+	for {
+		s, _ := c.cluster.View()
+		o, _ := s.Operation(j.op)
+		part, _ := o.Current().Part(c.id)
+		if part.Percent < opstep.NodeAnswersPercent || !control.Sleep(ctx, stopPollInterval) {
+			return
+		}
+	}
 }
 
 // sweep deletes failed and expired backups according to the state at the start of the step; nothing is added to the
