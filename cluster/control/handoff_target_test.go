@@ -36,3 +36,28 @@ func TestAHandoffWaitsForTheTargetsNextReport(t *testing.T) {
 		}
 	}
 }
+
+// With two nodes and a witness, no other node can see the target's blocks once the old holder has stopped.
+func TestAHandoffIsDoneAlthoughTheOnlyOtherNodeHasStopped(t *testing.T) {
+	verifying := func(c *scene) {
+		c.s.Lease = fsm.Lease{Epoch: 2, Holder: "b", Incarnation: incB, First: 101, Last: 104}
+		c.s.Operations = []fsm.Operation{{
+			ID: 9, Kind: fsm.KindHandoff, Outcome: fsm.Running, Handoff: &fsm.Handoff{From: "a", To: "b", Epoch: 1},
+			Steps: []fsm.Step{{Name: fsm.StepVerify, Since: c.now().UnixMilli()}}, Deadline: c.now().UnixMilli() + 5000,
+		}}
+	}
+	signed := reports("b", func(r *health.Report) {
+		r.Head = blockOf(101)
+		r.Signed = r.Head
+		r.Confirmed = r.Head
+	})
+	rows[fsm.Outcome]{
+		"the old holder has stopped":     {all(signed, dead("a")), fsm.Done},
+		"it runs, and lacks the block":   {signed, fsm.Running},
+		"the target has signed no block": {dead("a"), fsm.Running},
+	}.check(t, all(atSlot(101), verifying, nodeOf("c", "none")), func(c *scene) fsm.Outcome {
+		c.reconcile(t, &handoffLeader{c.Manager})
+		o, _ := c.group.State.Operation(9)
+		return o.Outcome
+	})
+}
