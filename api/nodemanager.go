@@ -14,6 +14,8 @@ import (
 
 	"roundtable/api/internal/format"
 	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -95,7 +97,7 @@ func (s *Server) errNoNode() error {
 type pendingCommand struct {
 	operation uint64                         // id of the operation that must succeed first, or 0
 	done      func(*fsm.State) (bool, error) // polled after the operation until it returns true; may be nil
-	undo      fsm.Command                    // proposed if the operation fails; may be nil
+	undo      func(context.Context) error    // called if the operation fails; may be nil
 	timeout   time.Duration                  // defaults to maxWait
 }
 
@@ -117,12 +119,13 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 		} else if c, err = start(r); c.operation != 0 {
 			resp.Location = operationPath(c.operation)
 		}
+		undone := s.undoOnFailure(r.Context(), c)
 		if wait == 0 {
 			resp.Status, resp.Body = http.StatusCreated, name+" command submitted"
 			return resp, err
 		}
 		if err == nil {
-			err = s.awaitCommand(r, c, wait)
+			err = s.awaitCommand(r, c, wait, undone)
 		}
 		resp.Body = "Success: " + name + " completed"
 		if err != nil {
@@ -160,7 +163,39 @@ func parseBoolParam(r *Request, name string, fallback bool, effect string) (bool
 	return on, nil
 }
 
-func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) error {
+// undoOnFailure calls a command's undo if its operation fails, whether or not the client still waits. The channel
+// receives the undo's error, and is closed without one if there is nothing to undo or this manager is stopping.
+func (s *Server) undoOnFailure(ctx context.Context, c pendingCommand) <-chan error {
+	undone := make(chan error, 1)
+	if c.operation == 0 || c.undo == nil {
+		close(undone)
+		return undone
+	}
+	ctx = context.WithoutCancel(ctx)
+	go func() {
+		defer close(undone)
+		var o fsm.Operation
+		for ended := false; !ended; {
+			if s.stopping.Load() {
+				return
+			}
+			o, ended = s.awaitOperation(ctx, c.operation, nodePollInterval)
+		}
+		if o.Outcome == fsm.Done {
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+		defer cancel()
+		err := c.undo(ctx)
+		if err != nil {
+			s.cfg.Log.Warn("a failed command could not be undone", "operation", o.ID, "err", err)
+		}
+		undone <- err
+	}()
+	return undone
+}
+
+func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration, undone <-chan error) error {
 	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(c.timeout, wait))
 	defer cancel()
 	unfinished := unavailable(wire.CodeTimeout, "the command has not finished yet",
@@ -170,11 +205,7 @@ func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) 
 		case !ended:
 			return unfinished
 		case o.Outcome != fsm.Done:
-			var undoErr error
-			if c.undo != nil {
-				_, undoErr = r.propose("undo", c.undo)
-			}
-			return errors.Join(operationError(o), undoErr)
+			return errors.Join(operationError(o), <-undone)
 		}
 	}
 	for c.done != nil {
@@ -212,9 +243,26 @@ func (s *Server) moveProductionAway(r *Request) (uint64, error) {
 		return 0, conflict(fsm.ErrBusy.Rule, fmt.Sprintf("handoff %d is moving production here", o.ID),
 			"retry after it has ended")
 	case !s.isHolder(state):
-		return 0, nil
+		return 0, s.checkOtherCanProduce(state)
 	}
 	return s.startSafeHandoff(r, "")
+}
+
+// checkOtherCanProduce refuses to exclude this member if nobody is producing, and only this member could.
+func (s *Server) checkOtherCanProduce(state *fsm.State) error {
+	if state.Cluster.NoProducer || state.Yielded != nil {
+		return nil
+	}
+	if l := state.Lease; l.Open() && l.Last >= chain.SlotAt(s.cfg.Now().UnixMilli()) {
+		return nil
+	}
+	candidates := s.cfg.Control.Candidates()
+	fit := slices.DeleteFunc(slices.Clone(candidates), func(c control.Candidate) bool { return !c.Fit })
+	if len(fit) != 1 || fit[0].ID != s.cfg.Self {
+		return nil
+	}
+	return conflict(fsm.ErrHandoff.Rule, "no other member can produce: "+control.Reasons(candidates),
+		"see: roundtable status")
 }
 
 // pauseProduction moves production off this member, and keeps it off until production is resumed on any member.
@@ -223,7 +271,10 @@ func (s *Server) pauseProduction(r *Request) (c pendingCommand, err error) {
 		return c, err
 	}
 	if !s.self().Paused {
-		c.undo = fsm.SetMember{ID: s.cfg.Self, Paused: new(false)}
+		c.undo = func(ctx context.Context) error {
+			_, err := s.cfg.Control.Change(ctx, fsm.SetMember{ID: s.cfg.Self, Paused: new(false)}, "")
+			return err
+		}
 		_, err = r.propose("pause", fsm.SetMember{ID: s.cfg.Self, Paused: new(true)})
 	}
 	c.done = func(state *fsm.State) (bool, error) {
@@ -272,8 +323,9 @@ func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
 	}
 	state := s.state()
 	index := state.Index
-	if !state.Members[s.cfg.Self].Maintenance {
-		c.undo = fsm.SetMember{ID: s.cfg.Self, Maintenance: new(false)}
+	before := state.Members[s.cfg.Self]
+	c.undo = func(ctx context.Context) error { return s.undoHalt(ctx, before) }
+	if !before.Maintenance || before.Until != 0 { // a maintenance that expired would start the node
 		if index, err = r.propose("maintenance", fsm.SetMember{ID: s.cfg.Self, Maintenance: new(true)}); err != nil {
 			return c, err
 		}
@@ -288,28 +340,48 @@ func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
 	return c, nil
 }
 
+// undoHalt withdraws a halt, and returns this member's maintenance to what it was before.
+func (s *Server) undoHalt(ctx context.Context, before fsm.Member) error {
+	expired := before.Until != 0 && before.Until <= s.cfg.Now().UnixMilli()
+	previous := fsm.SetMember{ID: before.ID, Maintenance: new(false)}
+	if before.Maintenance && !expired {
+		s.cfg.Halt(0) // the end of a maintenance would do this
+		previous = fsm.SetMember{ID: before.ID, Maintenance: new(true), Until: before.Until}
+	}
+	if !s.self().Maintenance { // an operator has ended it meanwhile
+		return nil
+	}
+	_, err := s.cfg.Control.Change(ctx, previous, "")
+	return err
+}
+
 // resumeNode ends the maintenance, which starts the node. A node that has failed is restarted.
 func (s *Server) resumeNode(r *Request) (c pendingCommand, err error) {
 	if v := r.URL.Query().Get("debug-firehose-logs"); v != "" && v != "false" {
 		return c, badInput("omit it",
 			`nodeos has no Firehose logs here: "debug-firehose-logs" must be false, not %.32q`, v)
 	}
-	switch {
-	case s.self().Maintenance:
-		_, err = r.propose("resume", fsm.SetMember{ID: s.cfg.Self, Maintenance: new(false)})
-	case s.node().State == "failed":
+	if _, err := acceptsDowntime(r); err != nil {
+		return c, err
+	}
+	before := s.node()
+	if s.self().Maintenance {
+		if _, err := r.propose("resume", fsm.SetMember{ID: s.cfg.Self, Maintenance: new(false)}); err != nil {
+			return c, err
+		}
+	}
+	if before.State == "failed" { // the end of a maintenance starts only a node that it has stopped
 		return s.reloadNode(r)
 	}
-	starts := s.node().Starts
 	c.done = func(*fsm.State) (bool, error) {
 		n := s.node()
-		if (n.State == "failed" || n.State == "backoff") && n.Starts > starts {
+		if (n.State == "failed" || n.State == "backoff") && n.Starts > before.Starts {
 			return false, conflict(operations.ErrRestart.Rule, "the node failed to start",
 				"for the reason, see: roundtable status")
 		}
 		return n.State == "running", nil
 	}
-	return c, err
+	return c, nil
 }
 
 // reloadNode restarts the node, after moving production away.

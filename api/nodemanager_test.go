@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
@@ -216,6 +217,92 @@ func TestNodeMaintenanceMovesProductionFirst(t *testing.T) {
 			body != "Success: resume completed\n" {
 			t.Errorf("%d %q", status, body)
 		}
+	}
+}
+
+func TestAHaltOutlastsATimedMaintenance(t *testing.T) {
+	w := newWorld(t)
+	s := w.server(t)
+	(&process{state: "running"}).attach(s)
+	w.instantHandoffs(t)
+	w.apply(t, fsm.SetMember{ID: "a", Maintenance: new(true), Until: now.Add(time.Hour).UnixMilli()})
+	status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/maintenance?sync=true")
+	if m := s.self(); status != 200 || !m.Maintenance || m.Until != 0 {
+		t.Errorf("got %d %q and %+v, want a maintenance without an end", status, body, m)
+	}
+}
+
+func TestAFailedHandoffIsUndoneAlthoughNobodyWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		command string
+		until   int64 // of an earlier maintenance; 0 for none
+	}{
+		"a pause":                       {command: "safely_pause_production"},
+		"a halt":                        {command: "maintenance"},
+		"a halt in a timed maintenance": {command: "maintenance", until: now.Add(time.Hour).UnixMilli()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			s, p := w.server(t), &process{state: "running"}
+			p.attach(s)
+			w.apply(t, fsm.SetMember{ID: "a", Maintenance: new(c.until != 0), Until: c.until})
+			handoff := w.start(t)
+			if status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/"+c.command); status != 201 {
+				t.Fatalf("got %d %q, want 201", status, body)
+			}
+			w.apply(t, fsm.FinishOperation{ID: handoff, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "no peers"})
+			for late := time.After(time.Minute); ; {
+				state, changed := w.View()
+				m := state.Members["a"]
+				if !m.Paused && m.Maintenance == (c.until != 0) && m.Until == c.until {
+					break
+				}
+				select {
+				case <-changed:
+				case <-late:
+					t.Fatalf("got %+v, want the settings from before the command", m)
+				}
+			}
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if c.until != 0 && p.halts[len(p.halts)-1] != 0 {
+				t.Errorf("got halts %v, want the last one withdrawn", p.halts)
+			}
+		})
+	}
+}
+
+func TestTheLastFitMemberIsNotExcludedWhileNobodyProduces(t *testing.T) {
+	for _, command := range []string{"maintenance", "safely_pause_production"} {
+		for want, unfit := range map[int][]string{201: {"b"}, 409: {"b", "c"}} {
+			w := newWorld(t)
+			s := w.server(t)
+			(&process{state: "running"}).attach(s)
+			w.apply(t, fsm.Release{Epoch: 1, Incarnation: w.state.Lease.Incarnation, Signed: slotNow})
+			for _, id := range unfit {
+				w.unfit(id, "is not alive")
+			}
+			status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/"+command)
+			if m := s.self(); status != want || (m.Paused || m.Maintenance) != (want == 201) {
+				t.Errorf("%s without %v: got %d %q and %+v, want %d", command, unfit, status, body, m, want)
+			}
+		}
+	}
+}
+
+func TestResumeRestartsANodeThatFailedBeforeItsMaintenance(t *testing.T) {
+	w := newWorld(t)
+	s := w.server(t)
+	(&process{state: "failed"}).attach(s)
+	srv := listen(t, s)
+	w.apply(t, fsm.SetMember{ID: "a", Maintenance: new(true)})
+	if status, _ := callRaw(t, srv.URL, http.MethodPost, "/v1/resume?accept_downtime=maybe"); status != 400 || !s.self().Maintenance {
+		t.Errorf("bad input: got %d and %+v, want 400 and no change", status, s.self())
+	}
+	status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/resume")
+	running := s.state().RunningOperations()
+	if status != 201 || s.self().Maintenance || len(running) != 1 || running[0].Kind != fsm.KindRestart {
+		t.Errorf("got %d %q and operations %+v, want a restart", status, body, running)
 	}
 }
 

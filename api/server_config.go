@@ -103,7 +103,7 @@ type Config struct {
 	// ResetFinalizer lets the local node vote even though its record of votes is lost, and returns the affected keys.
 	ResetFinalizer func() (keys []string, err error)
 	// Halt stops the local node once production no longer needs it, and keeps it stopped until the maintenance that
-	// began at the given log index ends. It must not block.
+	// began at the given log index ends. The index 0 withdraws the request. It must not block.
 	Halt func(index uint64)
 	// Command returns the local node's last command line, without secrets; "" before the node first starts.
 	Command func() string
