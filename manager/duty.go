@@ -8,5 +8,7 @@ func (m *manager) duty() (localnode.Duty, <-chan struct{}) {
 	id := m.cfg.Manager.ID
 	_, inHandoff := s.HandoffOf(id)
 	needed := m.control.Holds(s.Lease) || inHandoff || s.StandsStill(id, m.opts.Now().UnixMilli())
-	return localnode.Duty{Maintenance: s.Members[id].Maintenance, Needed: needed}, changed
+	// Until this process has rejoined, its state may be older than the maintenance for which the node was halted.
+	rejoined := s.Members[id].Incarnation == m.incarnation
+	return localnode.Duty{Maintenance: s.Members[id].Maintenance || !rejoined, Needed: needed}, changed
 }

@@ -2,8 +2,14 @@ package localnode
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 
+	"roundtable/durable"
+	"roundtable/logkey"
 	"roundtable/node"
 )
 
@@ -23,7 +29,8 @@ type halt struct {
 func (n *Node) BeforeHalt(f func(context.Context)) { n.halt.before = f }
 
 // Halt stops the node as soon as production does not need it. index is the log entry that began the maintenance. Halt
-// does not block. The node starts again when maintenance ends or the manager restarts.
+// does not block. The node starts again when maintenance ends, or when the index 0 withdraws the request; a restart of
+// the manager leaves it stopped.
 func (n *Node) Halt(index uint64) {
 	n.halt.requestIndex.Store(index)
 	select {
@@ -45,12 +52,10 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 		request := n.halt.requestIndex.Load() // read first, so that duty reflects that log entry
 		duty, changed := view()
 		switch {
-		case request == 0:
-		case !duty.Maintenance:
+		case request == 0 || !duty.Maintenance:
 			prepared = false
-			if n.halt.requestIndex.CompareAndSwap(request, 0) && n.halt.held.Swap(false) {
-				n.log.Info("the maintenance is over: starting the node")
-				n.OrderStart()
+			if n.halt.requestIndex.CompareAndSwap(request, 0) {
+				n.endHalt()
 			}
 		case n.halt.held.Load() || duty.Needed:
 			prepared = false
@@ -61,6 +66,9 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 		default:
 			n.log.Info("stopping the node for maintenance")
 			n.halt.held.Store(true)
+			if err := durable.Write(n.haltFile(), nil); err != nil {
+				n.log.Warn("a restart of the manager will start the node", logkey.Err, err)
+			}
 			n.requestStop()
 		}
 		select {
@@ -70,6 +78,33 @@ func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan 
 			return nil
 		}
 	}
+}
+
+// endHalt starts the node if it was halted.
+func (n *Node) endHalt() {
+	if !n.halt.held.Swap(false) {
+		return
+	}
+	if err := os.Remove(n.haltFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("cannot remove the record of the halt", logkey.Err, err)
+	}
+	n.log.Info("the maintenance is over: starting the node")
+	n.OrderStart()
+}
+
+// haltFile returns the path of the file that exists while the node is halted.
+func (n *Node) haltFile() string { return filepath.Join(n.cfg.Manager.Home, "halted") }
+
+// continueHalt reports whether an earlier manager has halted the node, and if so keeps it halted: somebody may be
+// working on its data.
+func (n *Node) continueHalt() bool {
+	if _, err := os.Stat(n.haltFile()); err != nil {
+		return false
+	}
+	n.halt.requestIndex.Store(1)
+	n.halt.held.Store(true)
+	n.log.Info("the node stays stopped until the maintenance ends")
+	return true
 }
 
 // requestStop asks the node to stop, without waiting for the result.

@@ -49,19 +49,7 @@ func TestMaintenanceStopsTheNode(t *testing.T) {
 	}
 	r := noderig.New(t)
 	r.Cfg.Node.Args = append(r.Cfg.Node.Args, "--max-clients=7", "--agent-name", "hush")
-	n, err := localnode.Open(t.Context(), r.Cfg, nil, time.Now, r.Logger())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Node = n
-	noderig.Deaf(n)
-	u, err := nodeupdate.Open(r.Cfg, nodeupdate.Options{Node: n, Settings: n.Settings(), Alarm: r.Alarm, Now: time.Now, Log: r.Logger()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Supervise(localnode.Start{Program: u.Program, Prepare: u.Prepare, Peers: u.Peers, Finalizers: u.Finalizers}); err != nil {
-		t.Fatal(err)
-	}
+	n := superviseNode(t, r)
 	l := &log{changed: make(chan struct{}), asked: make(chan struct{}, 100)}
 	l.set(false, true)
 	before := make(chan node.State, 10)
@@ -104,6 +92,54 @@ func TestMaintenanceStopsTheNode(t *testing.T) {
 	}
 	l.set(false, false)
 	become(t, n, node.StateRunning)
+}
+
+// Somebody may be working on a halted node's data when the manager is restarted.
+func TestAHaltOutlastsTheManager(t *testing.T) {
+	r := noderig.New(t)
+	l := &log{changed: make(chan struct{}), asked: make(chan struct{}, 100)}
+	runManager := func() *localnode.Node {
+		t.Helper()
+		n := superviseNode(t, r)
+		r.Beside = []func(context.Context){func(ctx context.Context) { _ = n.FollowMaintenance(ctx, l.view) }}
+		r.RunNode()
+		return n
+	}
+	n := runManager()
+	become(t, n, node.StateRunning)
+	n.Halt(l.set(true, false))
+	become(t, n, node.StateStopped)
+	r.End()
+
+	n = runManager()
+	if err := n.StartNode(t.Context()); err == nil || !strings.Contains(err.Error(), "in maintenance") {
+		t.Fatalf("got %v, want the next manager to refuse a start", err)
+	}
+	l.set(false, false)
+	become(t, n, node.StateRunning)
+	r.End()
+
+	l.set(true, false) // a maintenance without a halt
+	become(t, runManager(), node.StateRunning)
+}
+
+// superviseNode opens a rig's node, as a manager does at its start.
+func superviseNode(t *testing.T, r *noderig.Rig) *localnode.Node {
+	t.Helper()
+	n, err := localnode.Open(t.Context(), r.Cfg, nil, time.Now, r.Logger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Node = n
+	noderig.Deaf(n)
+	u, err := nodeupdate.Open(r.Cfg, nodeupdate.Options{Node: n, Settings: n.Settings(), Alarm: r.Alarm, Now: time.Now, Log: r.Logger()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Supervise(localnode.Start{Program: u.Program, Prepare: u.Prepare, Peers: u.Peers, Finalizers: u.Finalizers}); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
 
 // become waits for a state of the node's process.
