@@ -128,15 +128,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			"the container " + c.Name + " is removed when it stops (--rm): it could not be restarted", hint,
 		}
 	case c != nil:
-		policy := c.HostConfig.RestartPolicy
-		restart := policy.Name
-		if policy.MaximumRetryCount > 0 {
-			restart = fmt.Sprintf("%s:%d", restart, policy.MaximumRetryCount)
-		}
-		if restart == "" {
-			restart = "no"
-		}
-		return Owner{Container: n.Container, Name: strings.TrimPrefix(c.Name, "/"), Engine: n.Engine, Restart: restart}, nil
+		return Owner{Container: n.Container, Name: c.name(), Engine: n.Engine, Restart: c.restartPolicy()}, nil
 	case n.UserUnit != "":
 		return Owner{}, &Problem{
 			n.UserUnit + " belongs to a per-user systemd instance",

@@ -1,15 +1,13 @@
 package attach
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"roundtable/node/running"
 )
 
 // Owner is what starts and stops the old node: a systemd unit, a container, or two commands.
@@ -29,37 +27,9 @@ func (o Owner) String() string {
 	case o.Unit != "":
 		return o.Unit
 	case o.Container != "":
-		return o.Engine + " container " + o.Name
+		return o.Engine + " container " + cmp.Or(o.Name, o.Container)
 	}
 	return "`" + o.Stop + "`"
-}
-
-// container holds the fields of `docker inspect` that attach needs.
-type container struct {
-	Name       string
-	HostConfig struct {
-		AutoRemove    bool
-		RestartPolicy struct {
-			Name              string
-			MaximumRetryCount int
-		}
-	}
-	NetworkSettings struct {
-		Networks map[string]struct{ IPAddress string }
-		Ports    map[string][]struct{ HostIP, HostPort string }
-	}
-}
-
-func (s *System) inspect(ctx context.Context, n *running.Node) (*container, error) {
-	out, err := s.Run(ctx, n.Engine, "inspect", "--type", "container", n.Container)
-	if err != nil {
-		return nil, fmt.Errorf("attach: %s inspect: %w", n.Engine, err)
-	}
-	var all []container
-	if err := json.Unmarshal([]byte(out), &all); err != nil || len(all) != 1 {
-		return nil, fmt.Errorf("attach: cannot parse the output of %s inspect", n.Engine)
-	}
-	return &all[0], nil
 }
 
 // dropIn returns the path of the drop-in that keeps a unit from starting while the node is attached.
@@ -78,15 +48,39 @@ func (s *System) stop(ctx context.Context, r *Record, isRunning bool) error {
 		_, err := s.Run(ctx, "systemctl", "stop", o.Unit)
 		return err
 	case o.Container != "":
-		if err := s.setRestart(ctx, o, "no"); err != nil {
-			return err
-		}
-		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
-		return err
+		return s.stopContainer(ctx, r, isRunning)
 	case isRunning:
 		return s.shell(ctx, r, r.nodeCommand(o.Stop))
 	}
 	return nil
+}
+
+func (s *System) stopContainer(ctx context.Context, r *Record, isRunning bool) error {
+	o, err := s.currentOwner(ctx, r)
+	if _, gone := errors.AsType[*Problem](err); gone && !isRunning {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.setRestart(ctx, o, "no"); err != nil {
+		return err
+	}
+	_, err = s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
+	return err
+}
+
+func (s *System) startContainer(ctx context.Context, r *Record, isRunning bool) error {
+	o, err := s.currentOwner(ctx, r)
+	if err != nil {
+		return err
+	}
+	if !isRunning {
+		if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
+			return err
+		}
+	}
+	return s.setRestart(ctx, o, o.Restart)
 }
 
 // setRestart sets a container's restart policy. A container that had no policy is left alone, because older podman
@@ -130,12 +124,7 @@ func (s *System) start(ctx context.Context, r *Record, isRunning bool) error {
 		_, err := s.Run(ctx, "systemctl", "start", o.Unit)
 		return err
 	case o.Container != "":
-		if !isRunning {
-			if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
-				return err
-			}
-		}
-		return s.setRestart(ctx, o, o.Restart)
+		return s.startContainer(ctx, r, isRunning)
 	case isRunning:
 		return nil
 	}

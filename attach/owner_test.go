@@ -23,7 +23,9 @@ const inspected = `[{"Name":"/nodeos","HostConfig":{"AutoRemove":false,"RestartP
 func TestContainerIsStoppedAndStarted(t *testing.T) {
 	var lines []string
 	s := &System{Run: func(_ context.Context, program string, args ...string) (string, error) {
-		lines = append(lines, program+" "+strings.Join(args, " "))
+		if args[0] != "inspect" {
+			lines = append(lines, program+" "+strings.Join(args, " "))
+		}
 		return inspected, nil
 	}}
 	n := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "docker"}}
@@ -44,7 +46,7 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 		t.Error(err)
 	}
 	want := []string{
-		"docker inspect --type container c0ffee", "docker update --restart=no c0ffee", "docker stop --time 600 c0ffee",
+		"docker update --restart=no c0ffee", "docker stop --time 600 c0ffee",
 		"docker start c0ffee", "docker update --restart=on-failure:5 c0ffee",
 	}
 	if !slices.Equal(lines, want) {
@@ -130,6 +132,9 @@ func TestOldPodman(t *testing.T) {
 	s := &System{Run: func(_ context.Context, _ string, args ...string) (string, error) {
 		if strings.HasPrefix(args[1], "--restart") {
 			return "", errors.New("unknown flag")
+		}
+		if args[0] == "inspect" {
+			return `[{"Name":"bp"}]`, nil
 		}
 		return "Options: --cpus", nil
 	}}

@@ -70,6 +70,7 @@ func (s *System) findOneTimeOptions(ctx context.Context, r *Record) optionSource
 		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
 		name = o.Unit
 	case o.Container != "":
+		o, _ = s.currentOwner(ctx, r)
 		line, _ = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
 		name = o.String()
 	}

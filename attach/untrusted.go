@@ -2,7 +2,6 @@ package attach
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/node"
@@ -109,18 +107,10 @@ func (r *Record) namedIn(file, prefix string) bool {
 
 func (s *System) containerHasGuard(ctx context.Context, r *Record) bool {
 	o := r.Owner
-	if o.Engine != "docker" && o.Engine != "podman" || strings.HasPrefix(o.Container, "-") ||
-		!r.namedIn(r.Config, guardMark) {
+	isOption := strings.HasPrefix(o.Container, "-") || strings.HasPrefix(o.Name, "-")
+	if !isEngine(o.Engine) || isOption || !r.namedIn(r.Config, guardMark) {
 		return false
 	}
-	type mount struct{ Source string }
-	var mounts []mount
-	out, err := s.Run(ctx, o.Engine, "inspect", "--type", "container", "--format", "{{json .Mounts}}", o.Container)
-	if err != nil || json.Unmarshal([]byte(out), &mounts) != nil {
-		return false
-	}
-	return slices.ContainsFunc(mounts, func(m mount) bool {
-		source := nodedirs.Resolve(m.Source)
-		return m.Source != "" && source != "/" && nodedirs.Within(nodedirs.Resolve(r.Config), source)
-	})
+	c, err := s.findContainer(ctx, r)
+	return err == nil && c.mountOf(r.Config) != nil
 }
