@@ -1,6 +1,9 @@
 package cluster
 
-import "math"
+import (
+	"math"
+	"testing"
+)
 
 // AskHung reports whether a leader says that its disk hangs.
 func (c *Cluster) AskHung(leader string) bool { return c.queryHungIndex(leader) > 0 }
@@ -14,3 +17,9 @@ func (c *Cluster) Canvass(termsAgo uint64) {
 
 // ResetStreams closes the streams to all members, and discards what is on its way here.
 func (c *Cluster) ResetStreams() { c.streams.evict(func(peer) bool { return true }) }
+
+// NewIssuer creates a CA, and returns a function that issues a member's credentials.
+func NewIssuer(t testing.TB) func(id string) Credentials {
+	authority := newCA(t)
+	return func(id string) Credentials { return authority.credentials(t, id) }
+}

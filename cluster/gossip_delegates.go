@@ -16,9 +16,10 @@ type (
 	admission struct{ *gossip }
 )
 
-// NotifyAlive implements memberlist.AliveDelegate: it rejects managers that an operator removed.
+// NotifyAlive implements memberlist.AliveDelegate: it rejects managers that an operator removed. It never rejects
+// this manager: memberlist panics unless it has its own node.
 func (d admission) NotifyAlive(n *memberlist.Node) error {
-	if d.banned(n.Name) {
+	if n.Name != d.id && d.banned(n.Name) {
 		return errBanned
 	}
 	return nil

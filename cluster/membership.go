@@ -91,9 +91,11 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	id := string(s.ID)
 	n, known := in.nodes[id]
 	elapsed := in.now.Sub(in.since[id])
+	newAddress := in.movedTo(s)
+	_, taken := serverAt(servers, newAddress)
 	switch {
 	case id == in.self:
-		if _, taken := serverAt(servers, in.address); !taken && in.address != "" {
+		if newAddress != "" && !taken {
 			return change{readdress, id, in.address, "this member's address changed while there was no leader"}, true
 		}
 		if s.Suffrage == raft.Voter && in.nonvoter[id] && in.safeWithout(id, 1) {
@@ -105,10 +107,11 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 		}
 	case known && n.Alive && n.Group != "" && n.Group != in.group:
 		return change{}, false // a manager with the same id, but in another group
-	case known && n.Alive && n.Raft != "" && n.Raft != string(s.Address):
-		if _, taken := serverAt(servers, n.Raft); !taken {
-			return change{readdress, id, n.Raft, "its address changed"}, true
-		}
+	case newAddress != "" && !taken:
+		return change{readdress, id, newAddress, "its address changed"}, true
+	case in.isInSwap(s):
+		// Raft allows no address twice, so one member has none for a moment. It is dialed at its gossiped address.
+		return change{readdress, id, "(moving) " + id, "it swaps addresses with another member"}, true
 	case s.Suffrage == raft.Voter && in.nonvoter[id]:
 		if in.safeWithout(id, 1) {
 			return change{demote, id, string(s.Address), "an operator revoked its vote"}, true
@@ -126,6 +129,38 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 		}
 	}
 	return change{}, false
+}
+
+// movedTo returns a live member's address if raft's configuration has another; otherwise "".
+func (in membershipInput) movedTo(s raft.Server) string {
+	n := in.nodes[string(s.ID)]
+	address := ""
+	switch {
+	case string(s.ID) == in.self:
+		address = in.address
+	case n.Alive && (n.Group == "" || n.Group == in.group):
+		address = n.Raft
+	}
+	if address == string(s.Address) {
+		return ""
+	}
+	return address
+}
+
+// isInSwap reports whether a member is in a circle of members that each have moved to the next one's address.
+func (in membershipInput) isInSwap(s raft.Server) bool {
+	next := s
+	for range in.servers {
+		var taken bool
+		next, taken = serverAt(in.servers, in.movedTo(next))
+		if !taken {
+			return false
+		}
+		if next.ID == s.ID {
+			return true
+		}
+	}
+	return false
 }
 
 // live reports whether a member has a recent heartbeat and its log is advancing. Gossip's own detector needs ten

@@ -84,12 +84,29 @@ func (c *Cluster) awaitHandoffEnd(ctx context.Context, id string) *fsm.State {
 	return state
 }
 
-// removeHere removes and bans a member, on the leader. It is idempotent.
+// wasMember reports whether an id without a record was removed by an operator, was lost in a recovery, or has used an
+// invite.
+func wasMember(s *fsm.State, id string) bool {
+	_, banned := s.Banned[id]
+	_, lost := s.Lost[id]
+	return banned || lost || s.Admitted(id) != 0
+}
+
+func hasInvite(s *fsm.State, id string) bool {
+	for _, invite := range s.Invites {
+		if invite.Member == id {
+			return true
+		}
+	}
+	return false
+}
+
+// removeHere removes and bans a member, on the leader. A repetition succeeds, and revokes any newer invite.
 func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, error) {
 	state := c.awaitHandoffEnd(ctx, id)
 	_, recorded := state.Members[id]
 	s, listed := c.server(id)
-	if !recorded && !listed {
+	if !recorded && !listed && !wasMember(state, id) {
 		return 0, fmt.Errorf("%w: %s", ErrUnknownMember, id)
 	}
 	// A change that will be refused must have no side effects, such as a new leader.
@@ -109,8 +126,8 @@ func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, err
 		}
 		return 0, notAppended(errNotLeading) // the retry goes to the new leader
 	}
-	var index uint64
-	if recorded || state.Banned[id] == 0 {
+	index := state.Index
+	if recorded || state.Banned[id] == 0 || hasInvite(state, id) {
 		var err error
 		index, err = c.appendEntry(ctx, entry)
 		if err != nil && !errors.Is(err, fsm.ErrMember) {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,15 +52,19 @@ func TestPlanMembership(t *testing.T) {
 		change func(*membershipInput)
 		want   string // kind and member, "" for nothing
 	}{
-		"all well":                  {func(*membershipInput) {}, ""},
-		"a new one":                 {func(in *membershipInput) { in.nodes["m4"] = aliveNode("m4", now) }, "add as nonvoter m4"},
-		"a new one, no group":       {func(in *membershipInput) { n := aliveNode("m4", now); n.Group = ""; in.nodes["m4"] = n }, "add as nonvoter m4"},
-		"a stranger":                {func(in *membershipInput) { n := aliveNode("m4", now); n.Group = "other"; in.nodes["m4"] = n }, ""},
-		"one not alive":             {func(in *membershipInput) { n := aliveNode("m4", now); n.Alive = false; in.nodes["m4"] = n }, ""},
-		"one removed":               {func(in *membershipInput) { in.nodes["m4"] = aliveNode("m4", now); in.removed["m4"] = true }, ""},
-		"removed, still listed":     {func(in *membershipInput) { in.removed["m3"] = true }, "remove m3"},
-		"moved":                     {func(in *membershipInput) { edit(in, "m2", func(n *Node) { n.Raft = "else:1" }) }, "change the address m2"},
-		"moved onto another":        {func(in *membershipInput) { edit(in, "m2", func(n *Node) { n.Raft = "m3:1" }) }, ""},
+		"all well":              {func(*membershipInput) {}, ""},
+		"a new one":             {func(in *membershipInput) { in.nodes["m4"] = aliveNode("m4", now) }, "add as nonvoter m4"},
+		"a new one, no group":   {func(in *membershipInput) { n := aliveNode("m4", now); n.Group = ""; in.nodes["m4"] = n }, "add as nonvoter m4"},
+		"a stranger":            {func(in *membershipInput) { n := aliveNode("m4", now); n.Group = "other"; in.nodes["m4"] = n }, ""},
+		"one not alive":         {func(in *membershipInput) { n := aliveNode("m4", now); n.Alive = false; in.nodes["m4"] = n }, ""},
+		"one removed":           {func(in *membershipInput) { in.nodes["m4"] = aliveNode("m4", now); in.removed["m4"] = true }, ""},
+		"removed, still listed": {func(in *membershipInput) { in.removed["m3"] = true }, "remove m3"},
+		"moved":                 {func(in *membershipInput) { edit(in, "m2", func(n *Node) { n.Raft = "else:1" }) }, "change the address m2"},
+		"moved onto another":    {func(in *membershipInput) { edit(in, "m2", func(n *Node) { n.Raft = "m3:1" }) }, ""},
+		"moved onto another, and demoted": {func(in *membershipInput) {
+			in.nonvoter["m2"] = true
+			edit(in, "m2", func(n *Node) { n.Raft = "m3:1" })
+		}, "demote to nonvoter m2"},
 		"caught up":                 {func(in *membershipInput) { in.servers[2].Suffrage = raft.Nonvoter }, "promote to voter m3"},
 		"demoted":                   {func(in *membershipInput) { in.nonvoter["m3"] = true }, "demote to nonvoter m3"},
 		"demoted and dead":          {func(in *membershipInput) { in.nonvoter["m3"] = true; died(in, "m3", time.Minute) }, "demote to nonvoter m3"},
@@ -133,6 +138,42 @@ func TestPlanMembership(t *testing.T) {
 		}
 		if got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestMembersThatSwapAddressesGetThemInRaft(t *testing.T) {
+	for name, addresses := range map[string][3]string{
+		"two followers":             {"m1:1", "m3:1", "m2:1"},
+		"the leader and a follower": {"m2:1", "m1:1", "m3:1"},
+		"all three":                 {"m2:1", "m3:1", "m1:1"},
+		"one follows another":       {"m1:1", "m3:1", "else:1"},
+	} {
+		now := time.Unix(1e9, 0)
+		in := membershipInput{
+			self: "m1", address: addresses[0], group: "g", now: now, nodes: map[string]Node{},
+			servers: []raft.Server{server("m1", raft.Voter), server("m2", raft.Voter), server("m3", raft.Voter)},
+		}
+		for i, id := range []string{"m2", "m3"} {
+			n := aliveNode(id, now)
+			n.Raft = addresses[i+1]
+			in.nodes[id] = n
+		}
+		for range len(in.servers) + 1 {
+			c, ok := planMembership(in)
+			if !ok {
+				break
+			}
+			if _, taken := serverAt(in.servers, c.address); taken || c.kind != readdress {
+				t.Fatalf("%s: got %+v, want a change to a free address", name, c)
+			}
+			moved := slices.IndexFunc(in.servers, func(s raft.Server) bool { return string(s.ID) == c.id })
+			in.servers[moved].Address = raft.ServerAddress(c.address)
+		}
+		for i, s := range in.servers {
+			if string(s.Address) != addresses[i] {
+				t.Errorf("%s: got %s at %s, want it at %s", name, s.ID, s.Address, addresses[i])
+			}
 		}
 	}
 }

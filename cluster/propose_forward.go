@@ -218,8 +218,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 
 // checkProposer refuses changes that a member may not make. cmd is nil for requests other than commands.
 func (c *Cluster) checkProposer(from string, cmd fsm.Command) error {
-	state, _ := c.View()
-	return state.MayPropose(from, cmd)
+	return c.admissionState().MayPropose(from, cmd)
 }
 
 func (c *Cluster) ask(ctx context.Context, req request) (uint64, error) {

@@ -78,29 +78,3 @@ func (c *Cluster) isMember(id string) bool {
 	_, ok := c.server(id)
 	return ok
 }
-
-// evict closes the streams of removed members. It also closes streams opened before a member was readmitted, which
-// belong to the id's previous owner.
-func (c *Cluster) evict() {
-	for {
-		s, changed := c.View()
-		c.streams.evict(func(p peer) bool {
-			_, banned := s.Banned[p.id]
-			return banned || p.admitted < s.Admitted(p.id)
-		})
-		select {
-		case <-c.ctx.Done():
-			return
-		case <-changed:
-		}
-	}
-}
-
-// admittedAt returns when a member was admitted by an invite, according to the state applied here.
-func (c *Cluster) admittedAt(id string) int64 { return c.machine.view.Load().Admitted(id) }
-
-// banned reports whether an operator removed a member and it has not used an invite since.
-func (c *Cluster) banned(id string) bool {
-	_, banned := c.machine.view.Load().Banned[id]
-	return banned
-}

@@ -434,10 +434,6 @@ func (m *manager) openCluster(ctx context.Context) error {
 	m.hasCluster.Store(true)
 	m.stack.push("cluster", clusterCloseTimeout, m.cluster.Close)
 	if m.certs != nil {
-		m.certs.Know(func(member string) int64 {
-			state, _ := m.cluster.View()
-			return state.Admitted(member)
-		})
 		m.background("certificates", time.Second, m.certs.Run)
 	}
 	m.background("alarms", time.Second, m.recordAlarms)

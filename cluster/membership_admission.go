@@ -1,0 +1,63 @@
+package cluster
+
+import "roundtable/fsm"
+
+// A restarted member begins with its raft snapshot, and applies nothing more until it has a leader. That state may ban
+// a member that has been admitted again since, and whose vote the election needs. It may also lack a ban. So who may
+// connect is decided by the newest state that is known to be committed, which at first comes from the member's own log.
+//
+// Only committed entries count, so a removed member cannot lift its ban. Bans and times of admission must come from the
+// same state: the time is all that tells a replaced machine's certificate from its successor's.
+
+// admissionState returns the state that decides who may connect.
+func (c *Cluster) admissionState() *fsm.State {
+	applied := c.machine.view.Load()
+	if applied.Index < c.replayed.Index {
+		return c.replayed
+	}
+	return applied
+}
+
+// admittedAt returns when a member was admitted by an invite, in Unix ms.
+func (c *Cluster) admittedAt(id string) int64 { return c.admissionState().Admitted(id) }
+
+// banned reports whether an operator removed a member and it has not used an invite since.
+func (c *Cluster) banned(id string) bool {
+	_, banned := c.admissionState().Banned[id]
+	return banned
+}
+
+// unconfirmed reports whether a member was invited with a token, and was not given a vote.
+func (c *Cluster) unconfirmed(id string) bool { return c.admissionState().Unconfirmed(id) }
+
+// predecessorCheck is implemented by Credentials that refuse certificates from before a member's admission, as
+// security.CertManager does.
+type predecessorCheck interface {
+	Know(admitted func(member string) int64)
+}
+
+// replayAdmissions must run before the first stream is opened or accepted.
+func (c *Cluster) replayAdmissions() {
+	c.replayed = c.check.committedState()
+	if certificates, ok := c.cfg.TLS.(predecessorCheck); ok {
+		certificates.Know(c.admittedAt)
+	}
+}
+
+// evict closes the streams of removed members. It also closes streams opened before a member was readmitted, which
+// belong to the id's previous owner.
+func (c *Cluster) evict() {
+	for {
+		_, changed := c.View()
+		s := c.admissionState()
+		c.streams.evict(func(p peer) bool {
+			_, banned := s.Banned[p.id]
+			return banned || p.admitted < s.Admitted(p.id)
+		})
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-changed:
+		}
+	}
+}
