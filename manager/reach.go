@@ -81,7 +81,8 @@ func (m *manager) hasCAKey() *bool {
 	key, keyErr := textlimit.ReadFile(m.cfg.TLS.CAKey)
 	bundle, bundleErr := textlimit.ReadFile(m.cfg.TLS.CA)
 	_, err := security.LoadCA(bundle, key)
-	return new(errors.Join(keyErr, bundleErr, err) == nil)
+	isReplaced := Files(m.cfg).LastCA() == m.cfg.TLS.CAKey
+	return new(errors.Join(keyErr, bundleErr, err) == nil && !isReplaced)
 }
 
 // announcedAddress returns the address that nodeos advertises to its peers when it listens on an endpoint.

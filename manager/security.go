@@ -86,6 +86,11 @@ const signRequestTimeout = 5 * time.Second
 
 // requestCertificate requests a signature from another member that has the CA's key.
 func (m *manager) requestCertificate(ctx context.Context, request []byte) (security.Issued, error) {
+	// A new address needs a certificate right at the start, when the state has no members yet, or their old addresses.
+	// Without a leader, those that it has are still worth asking.
+	current, cancel := context.WithTimeout(ctx, signRequestTimeout)
+	_ = m.cluster.Barrier(current)
+	cancel()
 	state, _ := m.cluster.View()
 	client := m.client()
 	defer client.CloseIdleConnections()

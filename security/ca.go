@@ -40,6 +40,8 @@ const (
 // ErrNoCA is returned if this member does not have the CA's key.
 var ErrNoCA = errors.New("security: this member does not have the cluster's CA key")
 
+var errUntrustedKey = errors.New("security: the CA's key matches none of the CA certificates in the bundle")
+
 // NewCA generates a cluster's CA.
 func NewCA(cluster string, now time.Time) (*CA, error) {
 	key, err := newKey()
@@ -83,7 +85,7 @@ func LoadCA(bundlePEM, keyPEM []byte) (*CA, error) {
 			return &CA{c, key}, nil
 		}
 	}
-	return nil, errors.New("security: the CA's key matches none of the CA certificates in the bundle")
+	return nil, errUntrustedKey
 }
 
 // Cert returns the CA's certificate as PEM.

@@ -212,6 +212,7 @@ func (k *CertManager) Renew(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+	_ = k.Reload() // the bundle may have just changed; files that cannot be used are about to be replaced
 	key, request, err := NewRequest(k.cfg.Member, *k.hosts.Load())
 	if err != nil {
 		return err
@@ -238,8 +239,9 @@ func (k *CertManager) Renew(ctx context.Context) error {
 	return nil
 }
 
-// accept validates an issued certificate before any file is replaced. It adds CAs but never removes one: the operator
-// removes an old CA from the file once every member has a certificate from the new one.
+// accept validates an issued certificate before any file is replaced. It adds the CAs that are newer than
+// the issuer, and never removes one: the operator removes an old CA from the file once every member has a certificate
+// from the new one. A member that still trusts the old CA must not bring it back.
 func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 	before := k.loaded.Load()
 	pair, err := tls.X509KeyPair(issued.Cert, key)
@@ -257,7 +259,7 @@ func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 		if err != nil {
 			return issued, fmt.Errorf("security: the issued CA bundle: %w", err)
 		}
-		for _, c := range cas {
+		for _, c := range successors(cas, m.leaf()) {
 			if !slices.Contains(known, Fingerprint(c)) {
 				bundle = usertext.Append(bundle, certPEM(c.Raw))
 			}

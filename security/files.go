@@ -215,7 +215,11 @@ func (f Files) lock() (unlock func(), err error) {
 	return func() { dir.Close() }, nil
 }
 
-// ca loads the CA with its key, and the bundle of trusted CAs.
+// errReplacedKey is the ErrNoCA of a member whose copy of the key was left behind by a rotation.
+var errReplacedKey = fmt.Errorf("%w: its tls.ca_key is not the key of the current CA", ErrNoCA)
+
+// ca loads the CA with its key, and the bundle of trusted CAs. A key counts as missing if its CA is not trusted, or is
+// older than the issuer of this member's certificate. Whatever it signed would be refused once that CA is forgotten.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
 	key, err := usertext.Read(f.CAKey)
 	if errors.Is(err, fs.ErrNotExist) || f.CAKey == "" {
@@ -228,5 +232,14 @@ func (f Files) ca() (ca *CA, bundle []byte, err error) {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
 	ca, err = LoadCA(bundle, key)
-	return ca, bundle, err
+	if errors.Is(err, errUntrustedKey) {
+		return nil, nil, errReplacedKey
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if f.isIssuedBySuccessor(ca, bundle) {
+		return nil, nil, errReplacedKey
+	}
+	return ca, bundle, nil
 }

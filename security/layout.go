@@ -31,7 +31,7 @@ func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, er
 func (f Files) loadOrCreateCA(cluster string, now time.Time) (*CA, error) {
 	if _, err := os.Stat(f.CA); err == nil {
 		ca, _, err := f.ca()
-		if errors.Is(err, ErrNoCA) {
+		if errors.Is(err, ErrNoCA) && !errors.Is(err, errReplacedKey) {
 			return nil, fmt.Errorf("%w: %s exists without it", ErrNoCA, f.CA)
 		}
 		return ca, err

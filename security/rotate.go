@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/usertext"
 )
 
@@ -21,8 +22,38 @@ import (
 func (f Files) nextCAKey() string     { return f.CAKey + ".next" }
 func (f Files) previousCAKey() string { return f.CAKey + ".last" }
 
-// LastCA returns the path of the previous CA's key, or "" if there is none.
+// successors returns the CAs of a bundle that are newer than the issuer of a certificate. A CA is its own issuer. Of
+// two CAs from the same second, the later one in the bundle is the newer.
+func successors(cas []*x509.Certificate, c *x509.Certificate) []*x509.Certificate {
+	byAge := slices.Clone(cas)
+	slices.SortStableFunc(byAge, func(a, b *x509.Certificate) int { return a.NotBefore.Compare(b.NotBefore) })
+	for i, ca := range slices.Backward(byAge) {
+		if c.CheckSignatureFrom(ca) == nil {
+			return byAge[i+1:]
+		}
+	}
+	return nil
+}
+
+// isIssuedBySuccessor reports whether this member has a certificate from a CA that is newer than the given one.
+func (f Files) isIssuedBySuccessor(ca *CA, bundle []byte) bool {
+	text, readErr := usertext.Read(f.Cert)
+	chain, chainErr := ParseCertificates(text)
+	cas, bundleErr := ParseCertificates(bundle)
+	if errors.Join(readErr, chainErr, bundleErr) != nil {
+		return false // a founder has no certificate at first
+	}
+	return slices.ContainsFunc(successors(cas, ca.cert), func(newer *x509.Certificate) bool {
+		return chain[0].CheckSignatureFrom(newer) == nil
+	})
+}
+
+// LastCA returns the path of a previous CA's key, or "" if there is none. It is CAKey itself on a member that had a
+// second copy of the key when the CA was replaced.
 func (f Files) LastCA() string {
+	if _, _, err := f.ca(); errors.Is(err, errReplacedKey) {
+		return f.CAKey
+	}
 	if _, err := os.Stat(f.previousCAKey()); err != nil {
 		return ""
 	}
@@ -35,6 +66,10 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	bundle, err := usertext.Read(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
+	}
+	cas, err := ParseCertificates(bundle)
+	if err != nil {
+		return fmt.Errorf("security: %s: %w", f.CA, err)
 	}
 	if f.CAKey == "" {
 		return ErrNoCA
@@ -55,6 +90,11 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	key, err := parseKey(text)
 	if err != nil {
 		return fmt.Errorf("security: %s: %w", f.nextCAKey(), err)
+	}
+	for _, c := range cas { // the new CA must be the newest, even if this clock is behind
+		if created := c.NotBefore.Add(backdateMargin); now.Before(created) {
+			now = created
+		}
 	}
 	ca, err := newCA(key, cluster, now)
 	if err != nil {
@@ -93,8 +133,14 @@ func (f Files) UseCA() error {
 }
 
 // ForgetCAs stops trusting every CA except the issuer of this member's certificate, and returns the removed CAs'
-// fingerprints. It fails if this member signs with one of them.
+// fingerprints. It fails if one of them is newer than the issuer, or if this member signs with one. Only the member
+// that has made a new CA, and has not used it, may drop that one.
 func (f Files) ForgetCAs() (gone []string, err error) {
+	unlock, err := f.lock() // a renewal writes the bundle too
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	m, err := f.read()
 	if err != nil {
 		return nil, err
@@ -104,10 +150,15 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 	if i < 0 {
 		return nil, errors.New("security: this member's certificate is not from any trusted CA")
 	}
-	if ca, _, err := f.ca(); err == nil && Fingerprint(ca.cert) != issuer {
-		return nil, errors.New("security: this member's certificate is not from the current CA: renew it first")
-	} else if err != nil && !errors.Is(err, ErrNoCA) {
+	signer, _, err := f.ca()
+	if err != nil && !errors.Is(err, ErrNoCA) {
 		return nil, err
+	}
+	signsWithAnother := err == nil && Fingerprint(signer.cert) != issuer
+	newer := slices.DeleteFunc(successors(m.cas, m.leaf()), f.isUnusedCA)
+	if signsWithAnother || len(newer) > 0 {
+		return nil, hint.New("security: this member's certificate is not from the current CA: renew it first",
+			"on the member where you ran 'certificate ca use': roundtable certificate renew; on the others, add its --server URL")
 	}
 	for _, c := range m.cas {
 		if fingerprint := Fingerprint(c); fingerprint != issuer {
@@ -118,4 +169,14 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 		return nil, nil
 	}
 	return gone, durable.Write(f.CA, certPEM(m.cas[i].Raw))
+}
+
+// isUnusedCA reports whether this member has made a CA with NewCA, and has not called UseCA since.
+func (f Files) isUnusedCA(c *x509.Certificate) bool {
+	key, err := usertext.Read(f.nextCAKey())
+	if err != nil {
+		return false
+	}
+	_, err = LoadCA(certPEM(c.Raw), key)
+	return err == nil
 }

@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +22,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/internal/lib/ask"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -78,11 +82,10 @@ func certificateShowCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, caKeyErr := os.Stat(c.TLS.CAKey)
 		v := certificateView{
 			Member: info.Member, Hosts: info.Hosts, Serial: info.Serial, NotBefore: view.Stamp(info.NotBefore),
 			NotAfter: view.Stamp(info.NotAfter),
-			RenewAt:  view.Stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: caKeyErr == nil,
+			RenewAt:  view.Stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: hasCAKey(manager.Files(c)),
 		}
 		for _, ca := range info.CAs {
 			v.CAs = append(v.CAs, caView{ca.Name, ca.Fingerprint, view.Stamp(ca.NotAfter)})
@@ -92,6 +95,12 @@ func certificateShowCommand() *cobra.Command {
 		}
 		return con.showValue(v, func(w *term.Printer) { printCertificate(w, v, con.now()) })
 	})
+}
+
+// hasCAKey reports whether a home has a CA key, other than one that a rotation has left behind.
+func hasCAKey(f security.Files) bool {
+	_, err := os.Stat(f.CAKey)
+	return err == nil && f.LastCA() != f.CAKey
 }
 
 func printCertificate(w *term.Printer, v certificateView, now time.Time) {
@@ -122,9 +131,9 @@ func certificateRenewCommand() *cobra.Command {
 	var servers []string
 	cmd := atHome(&cobra.Command{
 		Use: "renew", Short: "Renew the certificate now, even if the manager is stopped", Args: cobra.NoArgs,
-		Long: `Gets a new certificate now. If this host has the CA key (tls.ca_key), the certificate is signed
-locally. Otherwise a member that has the key signs it (--server). A running manager uses the new
-certificate immediately, and connections stay open.
+		Long: `Gets a new certificate now. With --server, that member signs it. Otherwise this host must have the
+CA key (tls.ca_key). A running manager uses the new certificate immediately, and connections stay
+open.
 
 Running managers renew their certificates automatically. Use this command for a manager that was off
 for a long time, or to change to a new CA. If the old certificate has already expired, the CA key
@@ -136,45 +145,86 @@ must be on this host.`,
 		if err != nil {
 			return err
 		}
+		files := manager.Files(c)
+		asksServer := cmd.Flags().Changed("server")
+		if asksServer {
+			if err := checkSigners(servers); err != nil {
+				return err
+			}
+			files.CAKey = "" // only the server can tell this member of a new CA
+		}
 		var certs *security.CertManager
 		sign := func(ctx context.Context, request []byte) (security.Issued, error) {
+			if !asksServer {
+				return security.Issued{}, noCAKeyError(files)
+			}
 			return requestCertificate(ctx, memberClient(certs.Client("")), servers, request)
 		}
-		if certs, err = security.Open(security.Config{
-			Files: manager.Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Ask: sign, Now: con.now,
-		}); err != nil {
+		certs, err = security.Open(security.Config{
+			Files: files, Member: c.Manager.ID, Hosts: c.Hosts(), Ask: sign, Now: con.now,
+		})
+		if err != nil {
 			return err
+		}
+		if asksServer && con.now().After(certs.Status().NotAfter) {
+			return exit.New(exit.Failed, "the certificate has expired, so no member accepts its request",
+				"put the CA key into "+c.TLS.CAKey+", and repeat the command without --server")
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), renewTimeout)
 		defer cancel()
-		if err := certs.Renew(ctx); err != nil {
+		err = certs.Renew(ctx)
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+			return hint.With(err, missedCAHint)
+		}
+		if err != nil {
 			return err
 		}
 		con.out.Line("the certificate of %s is valid until %s", c.Manager.ID, view.DateTime(view.Stamp(certs.Status().NotAfter)))
 		return nil
 	})
-	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members that have the CA key, if this host does not")
+	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members that have the CA key")
 	return withClusterName(cmd)
+}
+
+const missedCAHint = "if that member has a new CA, which this one has missed, copy its tls/ca.pem to this host and repeat the command"
+
+// checkSigners checks the values of --server.
+func checkSigners(servers []string) error {
+	isInvalid := func(server string) bool {
+		u, err := url.Parse(server)
+		return err != nil || u.Scheme != "https" || u.Host == ""
+	}
+	if len(servers) == 0 || slices.ContainsFunc(servers, isInvalid) {
+		return exit.Usagef("for example: --server https://HOST:9080", "--server must be the https URL of a member's API")
+	}
+	return nil
+}
+
+func noCAKeyError(f security.Files) error {
+	message := "this home does not have the cluster's CA key"
+	if f.LastCA() == f.CAKey {
+		message += ": " + f.CAKey + " belongs to a replaced CA, or to another cluster"
+	}
+	return exit.New(exit.Failed, message, "specify a member that has the key: --server https://HOST:9080")
 }
 
 // requestCertificate asks each server in turn to sign a certificate request.
 func requestCertificate(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
-	if len(servers) == 0 {
-		return security.Issued{}, exit.New(exit.Failed, "this home does not have the cluster's CA key",
-			"specify a member that has the key: --server https://HOST:9080")
-	}
 	var all []error
-	for ctx, url := range ask.InTurn(ctx, servers, ask.Limits{Each: renewTimeout}) {
+	for ctx, server := range ask.InTurn(ctx, servers, ask.Limits{Each: renewTimeout}) {
 		var c wire.Certificate
-		err := api.AskMember(ctx, client, url, "/cluster/certificate", wire.CertificateRequest{CSR: string(request)}, &c)
+		err := api.AskMember(ctx, client, server, "/cluster/certificate", wire.CertificateRequest{CSR: string(request)}, &c)
 		if err == nil {
 			return security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}, nil
 		}
-		all = append(all, fmt.Errorf("%s: %w", url, err))
+		all = append(all, fmt.Errorf("%s: %w", server, err))
 	}
-	return security.Issued{}, exit.New(exit.Failed,
-		fmt.Sprintf("no member signed the certificate:\n%v", errors.Join(all...)),
-		"use the member that has tls/ca.key")
+	failures := errors.Join(all...)
+	advice := "use the member that has tls/ca.key"
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](failures); unknown {
+		advice = missedCAHint
+	}
+	return security.Issued{}, exit.New(exit.Failed, fmt.Sprintf("no member signed the certificate:\n%v", failures), advice)
 }
 
 // memberClient returns an HTTP client for api.AskMember. It follows no redirects, so that secrets reach only the

@@ -22,8 +22,8 @@ open.
        roundtable certificate renew --home DIR --server https://FOUNDER:9080
   3. On the member with the CA key, start signing with the new CA:
        roundtable certificate ca use --home DIR
-  4. On every member, get a certificate from the new CA:
-       roundtable certificate renew --home DIR [--server https://FOUNDER:9080]
+  4. On every member, get a certificate from the new CA; the founder needs no --server:
+       roundtable certificate renew --home DIR --server https://FOUNDER:9080
   5. On every member, stop trusting the old CA:
        roundtable certificate ca forget --home DIR
 
@@ -53,7 +53,7 @@ If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.
 					return err
 				}
 				next := "renew all other members' certificates"
-				if _, err := os.Stat(f.CAKey); err != nil {
+				if !hasCAKey(f) {
 					next = "copy that file to all other members" // a renewal would need the old key
 				}
 				con.out.Line("the next CA is in %s alongside the current one; now %s so that they trust it", f.CA, next)
@@ -74,7 +74,14 @@ If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.
 					return err
 				}
 				con.out.Line("%s removed from %s", view.Plural(len(gone), "CA"), f.CA)
-				if last := f.LastCA(); last != "" {
+				if _, err := os.Stat(f.CAKey + ".next"); err == nil && len(gone) > 0 {
+					con.out.Line("the new CA was never used, and is no longer trusted here; to replace the CA, begin again")
+				}
+				switch last := f.LastCA(); last {
+				case "":
+				case f.CAKey:
+					con.out.Line("the old CA's key is still in %s: replace it with a copy of the new key", last)
+				default:
 					con.out.Line("the old CA's key is still in %s: remove it", last)
 				}
 				return nil
