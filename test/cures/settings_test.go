@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/security"
 	"roundtable/test/box"
@@ -154,6 +155,11 @@ func aSinglePeer(c *cluster) {
 	c.write(c.first, "node.peers", "["+quote(c.Members[1].P2P())+"]")
 	c.write(c.last, "node.peers", "["+quote(c.Members[1].P2P())+", "+quote(c.first.P2P())+"]")
 	c.up()
+	// The outside node dials every member, and that connection would be a second path to the chain.
+	outside, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(c.Rest().NodeHTTP(), "http://")})
+	c.must(err)
+	c.must(outside.Disconnect(c.T.Context(), c.first.P2P()))
+	c.must(outside.Disconnect(c.T.Context(), c.last.P2P()))
 	a := c.alert("single_point_of_failure", "m2")
 	if setup.IsCustom() {
 		c.appendTo(iniOf(c.last), "p2p-peer-address = "+c.Rest().P2P()+"\n")
