@@ -78,9 +78,10 @@ func prunedByAll(peers map[string]health.Peer, self string, block uint32) (prune
 
 // headWatcher tracks the actions taken on a stalled head.
 type headWatcher struct {
-	tries     int // number of reconnects so far, each after a longer pause
-	last      time.Time
-	restarted time.Time
+	tries    int // attempts to reconnect so far, each after a longer pause
+	unlisted int // those that did nothing, because the node did not list its peers
+	last     time.Time
+	restarts restartTracker
 }
 
 // plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.
@@ -89,6 +90,7 @@ func (d *headWatcher) plan(l headSample) action {
 	if stalled == 0 {
 		if l.now.Sub(d.last) > 2*maxReconnectDelay {
 			d.tries = 0
+			d.unlisted = 0
 		}
 		return nothing
 	}
@@ -101,9 +103,7 @@ func (d *headWatcher) plan(l headSample) action {
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
 	mayHelp := l.stuck || d.tries >= minReconnects && !l.forked && (!l.pruned || !l.isStranded())
-	if stalled >= timeout && mayHelp && !l.holder && !l.otherOperation &&
-		(d.restarted.IsZero() || l.now.Sub(d.restarted) >= minRestartInterval) {
-		d.restarted = l.now
+	if stalled >= timeout && mayHelp && !l.holder && !l.otherOperation && d.restarts.mayRequest(l.now) {
 		return restart
 	}
 	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(stallThreshold, maxReconnectDelay, d.tries) {

@@ -64,7 +64,7 @@ type Watchdog struct {
 	rooms        spaceWatcher
 	pendingPeers []string // disconnected peers that still need reconnecting
 
-	lastHandoff time.Time // the last handoff attempt
+	nextHandoff time.Time // earliest time of the next handoff attempt
 	disks       atomic.Pointer[[]Space]
 	seen        atomic.Pointer[health.Watch]
 	mu          sync.Mutex // serializes updates of seen
@@ -96,6 +96,9 @@ const (
 	headInterval  = time.Second
 	spaceInterval = 5 * time.Second // statfs may hang, so this check has its own goroutine
 	callTimeout   = 5 * time.Second
+
+	handoffInterval   = 10 * time.Minute // minimum time between handoffs
+	handoffRetryDelay = 15 * time.Second // replaces it after a request that started none
 )
 
 // Run watches until ctx ends.
@@ -159,11 +162,13 @@ func hasGap(schedule []string, ours func(string) bool) bool {
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.sampleHead(s)
+	w.head.restarts.observe(s, w.Node.Since(), l.now)
 	behind, haltedFor := l.behindFor(), l.haltedFor()
 	w.updateReport(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(haltedFor.Seconds()), 0, false
 		if seen.Stranded, seen.First = l.isStranded(), w.Node.View().Earliest; behind > 0 {
-			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < minRestartInterval
+			seen.Tried = w.head.tries - w.head.unlisted
+			seen.Restarted = w.head.restarts.doneRecently(l.now)
 		}
 	})
 	if l.since.IsZero() {
@@ -208,6 +213,7 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	all, err := w.Node.Connections(ctx)
 	if err != nil {
 		w.Log.Debug("cannot list the node's peers", logkey.Err, err)
+		w.head.unlisted++
 		return
 	}
 	var peers []string
@@ -243,9 +249,13 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	w.Log.Warn("the node receives no blocks although the chain is advancing: restarting it once", "for", behind.Round(time.Second), "reconnects", w.head.tries)
-	if _, err := w.Restart(ctx, operations.RestartRequest{Member: w.ID}, ""); err != nil {
+	w.head.restarts.begin(w.Node.Since(), w.Now())
+	operation, err := w.Restart(ctx, operations.RestartRequest{Member: w.ID}, "")
+	if err != nil {
 		w.Log.Warn("cannot restart the node", logkey.Err, err)
+		return
 	}
+	w.head.restarts.accept(operation)
 }
 
 func (w *Watchdog) watchSpace(ctx context.Context) {
@@ -264,7 +274,7 @@ func (w *Watchdog) watchSpace(ctx context.Context) {
 	if !d.free && !d.neverFree || (d.free || d.alone) && w.reclaim(rooms) {
 		return
 	}
-	if d.holder && w.Now().Sub(w.lastHandoff) >= maxReconnectDelay {
+	if d.holder && !w.Now().Before(w.nextHandoff) {
 		w.handOver(ctx)
 	}
 }
@@ -327,10 +337,11 @@ func (w *Watchdog) handOver(ctx context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		w.lastHandoff = w.Now()
+		w.nextHandoff = w.Now().Add(handoffInterval)
 		w.Log.Warn("nodeos is about to run out of space: handing production over", "to", c.ID)
 		if _, err := w.Handoff(ctx, c.ID, "safe", ""); err != nil {
 			w.Log.Warn("cannot hand production over", logkey.Err, err)
+			w.nextHandoff = w.Now().Add(handoffRetryDelay)
 		}
 		return
 	}
