@@ -158,24 +158,28 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	return true
 }
 
-// replay makes nodeos replay its blocks if the block log allows it and no other operation is using the node.
-func (s *starter) replay() {
+// replay makes nodeos replay its blocks if the block log allows it. If an operation is using the node, it reports that,
+// and counts no attempt.
+func (s *starter) replay() (busy bool) {
+	if !s.node.Changing.TryLock() {
+		return true
+	}
+	defer s.node.Changing.Unlock()
 	d := s.dirty.Load()
 	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // delays the next attempt
-	if s.awaitsRestore() && s.node.Changing.TryLock() {
-		defer s.node.Changing.Unlock()
+	if s.awaitsRestore() {
 		s.node.OrderStart() // it fails again, and is then rebuilt from a local source
-		return
+		return false
 	}
 	l, err := readLogs(s.paths)
 	c, state := l.blocks, cmp.Or(stateAfter(*s.node.Supervisor.Status().LastExit), startplan.Dirty)
 	plan := startplan.Choose(startplan.Facts{State: state, Log: l.blockLog(), History: l.History})
-	if err != nil || plan.Source != startplan.Replay || !s.node.Changing.TryLock() {
+	if err != nil || plan.Source != startplan.Replay {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
 			"first", c.First, "last", c.Last)
-		return
+		return false
 	}
-	defer s.node.Changing.Unlock()
 	s.log.Warn("no restore has come for the node's dirty database: its blocks are replayed", logkey.Reason, d.reason)
 	s.node.OrderStart("--replay-blockchain")
+	return false
 }

@@ -2,9 +2,12 @@ package nodebackup
 
 import (
 	"encoding/json"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodeargs"
@@ -137,7 +140,8 @@ func (s *starter) rememberOneOffs(all oneOffs) {
 	s.oneOffArgs, s.replayRequest = all, strings.Join(all.replay().args(), " ")
 }
 
-// applicableOneOffs returns the options that apply to this start, and records a replay before it starts.
+// applicableOneOffs returns the options that apply to this start, and records a replay that is among them. The
+// record comes before the start, so that no crash can repeat a replay; withdrawUnusedReplay takes it back.
 func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOffs, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,16 +150,12 @@ func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOff
 		snapshotMissing: !nodedata.Exists(all.path(optSnapshot)),
 		genesisMissing:  !nodedata.Exists(all.path(optGenesis)),
 	}
+	var done []string
 	if s.replayRequest != "" {
-		done, err := s.readReplays()
-		if err != nil {
+		if done, err = s.readReplays(); err != nil {
 			return nil, err
 		}
-		if now.replayed = slices.Contains(done, s.replayRequest); !now.replayed {
-			if err := s.writeReplays(append(done, s.replayRequest)); err != nil {
-				return nil, err
-			}
-		}
+		now.replayed = slices.Contains(done, s.replayRequest)
 	}
 	for _, o := range all {
 		if why := all.omitReason(o.name, now); why != "" {
@@ -165,9 +165,53 @@ func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOff
 		passed = append(passed, o)
 	}
 	if replay := passed.replay(); len(replay) > 0 {
+		if err := s.writeReplays(append(done, s.replayRequest)); err != nil {
+			return nil, err
+		}
+		s.orderedReplay = &orderedReplay{request: s.replayRequest, at: s.now(), state: s.statState()}
 		s.log.Warn("the node's arguments request a replay: it runs only once", "args", strings.Join(replay.args(), " "))
 	}
 	return passed, nil
+}
+
+// orderedReplay is a replay that was passed to nodeos, whose run has not ended yet.
+type orderedReplay struct {
+	request string
+	at      time.Time
+	state   fs.FileInfo // the state database before the start; nil if there was none
+}
+
+// statState describes the file of the node's state database; nil if it is missing or unreadable.
+func (s *starter) statState() fs.FileInfo {
+	info, err := os.Stat(filepath.Join(s.paths.Layout().State, "shared_memory.bin"))
+	if err != nil {
+		return nil
+	}
+	return info
+}
+
+// withdrawUnusedReplay clears the record of a replay if the start ended before that replay began, for example because
+// nodeos rejected another option. Every replay begins by deleting the state. exit is the node's last exit, or nil.
+func (s *starter) withdrawUnusedReplay(exit *node.Exit) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ordered := s.orderedReplay
+	if ordered == nil || exit == nil || !exit.At.After(ordered.at) {
+		return
+	}
+	s.orderedReplay = nil
+	state := s.statState()
+	untouched := os.SameFile(state, ordered.state) && state.ModTime().Equal(ordered.state.ModTime())
+	if !untouched && exit.Cause != node.CauseCannotStart {
+		return
+	}
+	done, err := s.readReplays()
+	if err == nil {
+		err = s.writeReplays(slices.DeleteFunc(done, func(request string) bool { return request == ordered.request }))
+	}
+	if err != nil {
+		s.log.Warn("cannot update the record of replays", logkey.Err, err)
+	}
 }
 
 // forgetReplays clears the record of replay options that are no longer in the running node's arguments, so that they
