@@ -81,7 +81,10 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 	if known := u.lastProgramCheck.Load(); known != nil && known.operation == operation && known.files == files {
 		return known.warning, known.err
 	}
-	next := node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, conf.Path), Env: nodeEnv(os.Environ(), conf.Env)}
+	next := node.Program{
+		Tag: v.Tag, Path: cmp.Or(v.Binary, conf.Path), Env: nodeEnv(os.Environ(), conf.Env),
+		Home: u.Config().Manager.Home,
+	}
 	if next.Path == st.Path && !files.differsFrom(u.observeRun().Program) {
 		return "", nil
 	}

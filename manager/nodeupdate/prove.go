@@ -97,6 +97,9 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	}
 	defer u.Node.Shooting.Unlock()
 	s, err := u.Node.Client.CreateSnapshot(ctx)
+	if errors.Is(err, node.ErrSnapshotExists) { // the chain is not advancing
+		return "the head block already has a chain snapshot", nil
+	}
 	if err != nil {
 		return "", fmt.Errorf("chain snapshot: %w", err)
 	}

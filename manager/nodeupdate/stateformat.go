@@ -3,6 +3,7 @@ package nodeupdate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,6 +32,7 @@ const (
 // formatTestResult is the result of a state compatibility test between two versions.
 type formatTestResult struct {
 	from, to string
+	toFile   string // checksum of the new version's program
 	result   stateCompatibility
 }
 
@@ -38,7 +40,13 @@ type formatTestResult struct {
 // reuses the result from staging. After a manager restart the test is repeated.
 func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
 	from := u.View().Runs
-	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag {
+	if u.wasReplaced(from) {
+		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag,
+			logkey.Err, errProgramReplaced)
+		return compatibilityUnknown
+	}
+	toFile := u.checksumOf(tag)
+	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag && t.toFile == toFile {
 		return t.result
 	}
 	result, err := u.tryFormats(ctx, from, tag)
@@ -48,8 +56,29 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	u.lastFormatTest.Store(&formatTestResult{from, tag, result})
+	u.lastFormatTest.Store(&formatTestResult{from, tag, toFile, result})
 	return result
+}
+
+var errProgramReplaced = errors.New("the program that wrote it has been replaced on disk")
+
+// wasReplaced reports whether the files of the version that the node last started with are no longer those that ran,
+// as after a package upgrade. A test of them would say nothing about the node's state.
+func (u *Updater) wasReplaced(tag string) bool {
+	ran := u.observeRun()
+	if u.nodeStatus().State == node.StateRunning {
+		return u.Stability().Replaced
+	}
+	return program{File: u.checksumOf(tag)}.differsFrom(ran.Program)
+}
+
+// checksumOf returns the checksum of the file that starts a version; "" if it is unknown.
+func (u *Updater) checksumOf(tag string) string {
+	v, err := u.version(tag)
+	if err != nil {
+		return ""
+	}
+	return u.checksums.Of(u.formatProgram(v).Path)
 }
 
 // tryFormats starts the old version, the new one and the old one again on a scratch chain. The error explains
@@ -113,8 +142,12 @@ func (u *Updater) dropTrial(dir string) {
 // formatProgram returns a version's program without the settings that only the real node needs.
 func (u *Updater) formatProgram(v version) node.Program {
 	c := u.Config()
+	path, env := c.Node.Path, c.Node.Env
+	if adopted, err := u.configOf(""); err == nil { // config.toml may have changes that await a rollout
+		path = adopted.Path
+		env = adopted.Env
+	}
 	return node.Program{
-		Tag: v.Tag, Path: cmp.Or(v.Binary, c.Node.Path), Args: v.Args, Env: nodeEnv(os.Environ(), c.Node.Env),
-		Home: c.Manager.Home,
+		Tag: v.Tag, Path: cmp.Or(v.Binary, path), Args: v.Args, Env: nodeEnv(os.Environ(), env), Home: c.Manager.Home,
 	}
 }
