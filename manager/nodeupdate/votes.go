@@ -30,6 +30,8 @@ type votes struct {
 	mu   sync.Mutex
 	keys map[string]voteRecord // copy-on-write
 
+	unsaved bool // keys has a mark that the file lacks
+
 	atStart map[string]voteRecord // keys as of the node's last start
 }
 
@@ -67,6 +69,7 @@ func (v *votes) write(keys map[string]voteRecord) error {
 		return fmt.Errorf("votes: %w", err)
 	}
 	v.keys = keys
+	v.unsaved = false
 	return nil
 }
 
@@ -80,6 +83,11 @@ func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if v.unsaved {
+		if err := v.write(v.keys); err != nil {
+			return err
+		}
+	}
 	last, err := l.LastVotes(keys, false)
 	if err != nil {
 		return err
@@ -104,6 +112,9 @@ func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	}
 	for key, slot := range last {
 		if old := next[key]; old.Slot <= slot {
+			if old.Slot < slot { // nodeos writes this record again, so it has to find it at its next start
+				old.Allow = false
+			}
 			old.Slot, old.Folder = slot, l.Finalizers
 			next[key] = old
 		}
@@ -169,8 +180,9 @@ func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	defer v.mu.Unlock()
 	next := maps.Clone(v.keys)
 	for _, key := range keys {
-		_, before := v.atStart[key]
-		if old, ok := next[key]; ok && before && !old.Allow {
+		atStart, before := v.atStart[key]
+		allowed := atStart.Allow || next[key].Allow
+		if old, ok := next[key]; ok && before && !allowed {
 			known, old.NotFound = true, true
 			next[key] = old
 		}
@@ -178,11 +190,13 @@ func (v *votes) markNotFound(keys []string) (known bool, err error) {
 	if !known {
 		return false, nil
 	}
+	v.keys = next // the node must stop, even if the disk is full
+	v.unsaved = true
 	return true, v.write(next)
 }
 
-// forget discards these keys' votes. If nodeos did not find a key's record, the missing record is tolerated from now
-// on.
+// forget discards these keys' votes. If nodeos did not find a key's record, the missing record is tolerated until
+// nodeos writes a vote to it.
 func (v *votes) forget(keys []string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -263,15 +277,17 @@ func (u *Updater) Unrecorded() {
 	}
 }
 
-// stopUnrecorded stops a node that does not find its vote record although one exists.
-func (u *Updater) stopUnrecorded(ctx context.Context) {
+// stopUnrecorded stops a node that does not find its vote record although one exists. It reports whether it
+// asked for a stop.
+func (u *Updater) stopUnrecorded(ctx context.Context) bool {
 	known, err := u.votes.markNotFound(u.Finalizers())
 	if err != nil {
 		u.Log.Error("cannot record the node's votes", logkey.Err, err)
 	}
-	if known {
-		u.stopForKey(ctx)
+	if !known {
+		return false
 	}
+	return u.stopForKey(ctx)
 }
 
 // ResetFinalizer lets the node start although its vote record is lost, because the operator asserts that its keys

@@ -40,6 +40,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer cancel()
 	watching.Go(func() { u.watchStability(ctx) })
 	watching.Go(func() { u.checkReplacements(ctx) })
+	watching.Go(func() { u.guardKeys(ctx) })
 	watched := u.files()
 	changed, stop := u.watch(ctx, watched)
 	defer func() { stop() }()
@@ -87,10 +88,6 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			}
 		case <-u.configMapChanged:
 			u.checkDiskAndChain(ctx)
-		case <-u.keyConflict:
-			u.stopForKey(ctx)
-		case <-u.noVoteRecord:
-			u.stopUnrecorded(ctx)
 		}
 	}
 }
