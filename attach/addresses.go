@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -8,11 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/running"
 )
 
 // apiEndpoints holds the addresses of a node's API categories, as reachable from this host.
-type apiEndpoints struct{ chain, producer, resume Endpoint }
+type apiEndpoints struct{ chain, producer, resume, net Endpoint }
 
 // endpoints finds the API of a node; ctr is nil outside a container.
 func endpoints(n *running.Node, ctr *container) apiEndpoints {
@@ -36,7 +38,10 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 		}
 		return Endpoint{}
 	}
-	return apiEndpoints{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
+	return apiEndpoints{
+		chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw"),
+		net: find("net_ro"),
+	}
 }
 
 func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {
@@ -50,43 +55,67 @@ const httpPort, p2pPort = 8888, 9876
 // chooseAddresses decides where the new node listens. Its API is unauthenticated and can pause production, so it stays
 // on loopback. If the old chain API was not on loopback, the manager's public API takes over its address. No address
 // exposes more APIs than before.
-func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
-	n := &p.Node
-	if !n.Isolated {
-		ctr = nil
-	}
-	if err := p.chooseHTTPAddress(ctx, ctr); err != nil {
+func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) error {
+	if err := p.planContainer(ctr); err != nil {
 		return err
 	}
-	listeners := n.All("p2p-listen-endpoint")
-	if len(listeners) == 0 {
-		listeners = []string{"0.0.0.0:" + strconv.Itoa(p2pPort)}
-	}
-	for _, listener := range listeners {
-		host, port, suffix := splitListener(listener)
-		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need a port that carries blocks
-			continue
-		}
-		if ctr != nil {
-			host, port = publishedAddress(ctr, port, host, port)
-		}
-		p.P2P = net.JoinHostPort(host, port)
-		return nil
-	}
-	p.P2P, err = p.freeAddress(ctx, p2pPort)
-	p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s (node.p2p in config.toml)", p.P2P)
-	return err
-}
-
-func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error) {
 	listen := "127.0.0.1:" + strconv.Itoa(httpPort)
 	if given := p.Node.All("http-server-address"); len(given) > 0 {
 		listen = given[len(given)-1]
 	}
-	host, port, splitErr := net.SplitHostPort(listen)
-	if splitErr == nil && ctr != nil {
-		host, port = publishedAddress(ctr, port, "", "")
+	if !p.Node.Isolated {
+		return p.chooseOnHost(ctx, listen)
 	}
+	ports := newPortMap(p, ctr)
+	if err := ports.moveListeners(ctx); err != nil {
+		return err
+	}
+	if host, port, err := net.SplitHostPort(listen); err == nil {
+		inner := listen
+		listen = ports.published(host, port)
+		if listen != "" {
+			p.Settings.change("http-server-address: %s, where %s was published", listen, inner)
+		}
+	}
+	if err := p.chooseOnHost(ctx, listen); err != nil {
+		return err
+	}
+	ports.listLostPorts()
+	return nil
+}
+
+// chooseOnHost chooses the addresses that the manager sets. The template's listeners are those of the host by now, and
+// so is listen, the old http-server-address.
+func (p *Plan) chooseOnHost(ctx context.Context, listen string) (err error) {
+	if err := p.chooseHTTPAddress(ctx, listen); err != nil {
+		return err
+	}
+	endpoints := nodeargs.Values(p.hostSettings(), "p2p-listen-endpoint")
+	if len(endpoints) == 0 {
+		endpoints = []string{defaultP2P}
+	}
+	for _, endpoint := range endpoints {
+		host, port, suffix := splitListener(endpoint)
+		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need a port that carries blocks
+			continue
+		}
+		if p.P2P == "" || (p.Node.Isolated && isLocalAddress(p.P2P) && !isLoopback(host)) { // prefer a published one
+			p.P2P = net.JoinHostPort(host, port)
+		}
+	}
+	if p.P2P == "" {
+		p.P2P, err = p.freeAddress(ctx, p2pPort)
+		p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s (node.p2p in config.toml)", p.P2P)
+	}
+	if p.Node.Isolated && isLocalAddress(p.P2P) {
+		addPlanLine(&p.Settings.warnings, "nodes on other hosts cannot connect to %s; for those of other members, "+
+			"change node.p2p in config.toml", p.P2P)
+	}
+	return err
+}
+
+func (p *Plan) chooseHTTPAddress(ctx context.Context, listen string) (err error) {
+	host, port, _ := net.SplitHostPort(listen)
 	number, _ := strconv.Atoi(port)
 	if host == "localhost" { // nodeos refuses that name in a request's Host header
 		host = "127.0.0.1"
@@ -138,11 +167,13 @@ func publishedAddress(ctr *container, port, fallbackHost, fallbackPort string) (
 	if len(published) == 0 {
 		return fallbackHost, fallbackPort
 	}
-	host := published[0].HostIP
-	if host == "" {
-		host = "0.0.0.0"
+	chosen := published[0]
+	for _, b := range published {
+		if strings.Contains(chosen.HostIP, ":") && !strings.Contains(b.HostIP, ":") { // the engine lists IPv6 in any order
+			chosen = b
+		}
 	}
-	return host, published[0].HostPort
+	return cmp.Or(chosen.HostIP, "0.0.0.0"), chosen.HostPort
 }
 
 func isLoopback(host string) bool {
@@ -150,27 +181,33 @@ func isLoopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// configuredPorts returns the old node's listen ports, other than http-server-address.
+func isLocalAddress(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return isLoopback(host)
+}
+
+// portNumber returns 0 for a port that is not a number.
+func portNumber(port string) int {
+	number, _ := strconv.Atoi(port)
+	return number
+}
+
+// configuredPorts returns the ports of the new node, other than its http-server-address.
 func (p *Plan) configuredPorts() (all []int) {
-	n := &p.Node
-	addresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
-	for _, address := range addresses {
-		_, port, _ := splitListener(address[strings.IndexByte(address, ',')+1:])
-		if number, err := strconv.Atoi(port); err == nil {
-			all = append(all, number)
-		}
+	for _, l := range p.listeners() {
+		all = append(all, portNumber(l.port))
 	}
 	return all
 }
 
-// freeAddress returns a loopback address with the lowest port >= first that is neither in use nor configured for the
-// node.
-func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
+// freeAddress returns a loopback address with the lowest port >= first that is neither in use, nor configured for the
+// node, nor taken.
+func (p *Plan) freeAddress(ctx context.Context, first int, taken ...string) (string, error) {
 	const tries, lastPort = 100, 65535
 	first = min(first, lastPort-tries)
 	for port := first; port < first+tries; port++ {
 		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if slices.Contains(p.configuredPorts(), port) || address == p.HTTP {
+		if slices.Contains(p.configuredPorts(), port) || slices.Contains(taken, strconv.Itoa(port)) || address == p.HTTP {
 			continue
 		}
 		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {

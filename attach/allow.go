@@ -42,8 +42,12 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 		return err
 	}
 	var text strings.Builder
+	unit := service{home: name.Home(), writes: []string{dir}, proc: s.Proc}
+	if mounts := unit.mountUnits(); len(mounts) > 0 {
+		fmt.Fprintf(&text, "[Unit]\nAfter=%s\n", strings.Join(mounts, " "))
+	}
 	text.WriteString("[Service]\n")
-	for _, d := range (service{home: name.Home(), writes: []string{dir}, proc: s.Proc}).sandbox() {
+	for _, d := range unit.sandbox() {
 		fmt.Fprintf(&text, "%s=%s\n", d.key, strings.ReplaceAll(d.value, "%", "%%"))
 	}
 	dropIn := fmt.Sprintf("%s/allow-%.4x.conf", name.DropInDir(), sha256.Sum256([]byte(dir)))

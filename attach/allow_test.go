@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -8,12 +9,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"roundtable/node/running"
 )
 
 // share is a folder of another user, and a host whose service is to write there.
 type share struct {
 	attached, uidTaken bool
 	writesAs           string // the owner that the service's new files get; "": it cannot write
+	proc               running.Proc
 }
 
 const shareUID, homeUID = 54321, 54322
@@ -39,7 +43,7 @@ func (c share) allow(t *testing.T, dir string) (dropIns []string, err error) {
 			t.Fatal(err)
 		}
 	}
-	s := &System{Proc: "/proc", Etc: t.TempDir()}
+	s := &System{Proc: cmp.Or(c.proc, "/proc"), Etc: t.TempDir()}
 	s.Run = func(_ context.Context, program string, args ...string) (string, error) {
 		switch {
 		case program == "getent" && !c.uidTaken, program == "systemd-run" && c.writesAs == "":
@@ -84,6 +88,20 @@ func TestAShareThatMapsItsUsersIsAllowed(t *testing.T) {
 	dropIns, err := share{writesAs: "54321"}.allow(t, ownedFolder(t, shareUID))
 	if err != nil || len(dropIns) != 1 {
 		t.Errorf("got %v and the drop-ins %q, want no error and one drop-in", err, dropIns)
+	}
+}
+
+func TestTheServiceWaitsForTheMountOfAnAllowedFolder(t *testing.T) {
+	dir := ownedFolder(t, homeUID)
+	proc := t.TempDir()
+	mounts := "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 9:1 / " + dir + " rw - nfs4 server:/backups rw\n"
+	must(t, os.Mkdir(proc+"/self", 0o700), os.WriteFile(proc+"/self/mountinfo", []byte(mounts), 0o600))
+	dropIns, err := share{writesAs: "54322", proc: running.Proc(proc)}.allow(t, dir)
+	must(t, err)
+	text, err := os.ReadFile(dropIns[0])
+	must(t, err)
+	if !strings.HasPrefix(string(text), "[Unit]\nAfter=") || !strings.Contains(string(text), "-folder.mount\n[Service]") {
+		t.Errorf("got the drop-in %q, want one that orders the service after the mount", text)
 	}
 }
 

@@ -2,6 +2,9 @@ package attach
 
 import (
 	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -99,4 +102,21 @@ func TestThePlanSaysWhatBecomesOfTheVote(t *testing.T) {
 	m.planHas("it has no finalizer key")
 	m.configure(producerINI + "signature-provider = PUB_BLS_own=KEY:PVT_BLS_hush\n")
 	m.planHas("its finalizer key PUB_BLS_own... stays with it", "!hush", "!has no finalizer key")
+}
+
+func TestThePlanNamesPeersThatOnlyTheAPIKnows(t *testing.T) {
+	m := newMachine(t, producerINI+"plugin = eosio::net_api_plugin\n# p2p-peer-address = old.example:9876\n"+
+		"p2p-peer-address = my.peer.example:9876:blk\np2p-auto-bp-peer = other,bp.example:9876\n")
+	m.planHas("not checked: whether peers were added")
+
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `[{"peer":"old.example:9876"},{"peer":"peer.example:9876"},{"peer":"my.peer.example:9876:blk"},
+			{"peer":"bp.example:9876"},{"peer":""}]`)
+	}))
+	defer api.Close()
+	p := m.plan()
+	p.Settings.dropped = nil
+	p.api.net = Endpoint{Address: api.Listener.Addr().String()}
+	p.listAPIPeers(t.Context())
+	m.contains(strings.Join(p.Settings.dropped, "\n"), "peer old.example", "peer peer.example", "!my.peer", "!bp.example", "!peer ,")
 }

@@ -29,6 +29,9 @@ func (p *Plan) Lines() []string {
 		add("it has no finalizer key, so it cannot vote in place of another member; see the manual, Finalizer keys")
 	}
 	all = append(all, p.trialResults...)
+	for _, w := range p.Settings.warnings {
+		add("warning: %s", w)
+	}
 	add("made: %s, the manager's home", r.Home)
 	for _, f := range r.Files {
 		add("made: %s", f)
@@ -39,6 +42,10 @@ func (p *Plan) Lines() []string {
 	for _, d := range p.Settings.dropped {
 		add("not carried over: %s", d)
 	}
+	if !p.NoProducer {
+		add("not carried over: /v1/producer/pause and resume, which the manager reverses. " +
+			"Turn failover scripts off first, or two nodes may sign")
+	}
 	if r.Manager.Start == "" {
 		add("started: %s, as user %s, also at boot", r.unit(), userName(n.UID))
 	} else {
@@ -47,6 +54,10 @@ func (p *Plan) Lines() []string {
 	add("stopped: %s%s%s", r.Owner, r.describeUser(r.nodeCommand(r.Owner.Stop)), p.describeStop())
 	if start := r.nodeCommand(r.Owner.Start); start.line != "" {
 		add("the way back: `%s`%s", start.line, r.describeUser(start))
+	}
+	if r.Owner.Container != "" {
+		add("the way back: the stopped container; if `%s system prune` removes it, create it again before detach",
+			r.Owner.Engine)
 	}
 	if r.Produced && p.round().gap() > 0 {
 		add("cost: %s", p.describeCost())

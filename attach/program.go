@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -55,6 +56,28 @@ func (p *Plan) checkGate(ctx context.Context) error {
 
 // checkProgram finds nodeos on this host, and checks that it is the version that wrote the state.
 func (p *Plan) checkProgram(ctx context.Context) error {
+	inContainer := p.Node.Container != "" && p.Program == p.Node.Program
+	err := p.tryProgram(ctx, inContainer)
+	if err == nil || !inContainer {
+		return err
+	}
+	// The host's package need not install it where the image has it.
+	for _, name := range []string{filepath.Base(p.Node.Program), "nodeos"} {
+		found, lookErr := exec.LookPath(name)
+		if lookErr != nil {
+			continue
+		}
+		p.Program = found
+		if err = p.tryProgram(ctx, false); err == nil {
+			p.Settings.change("the program: %s, on this host", p.Program)
+			return nil
+		}
+	}
+	return err
+}
+
+// tryProgram checks p.Program, and makes its path absolute. inContainer means that the path is the container's.
+func (p *Plan) tryProgram(ctx context.Context, inContainer bool) error {
 	if found, err := exec.LookPath(p.Program); err == nil { // the service has a different PATH and working directory
 		if p.Program, err = userpath.Abs(found); err != nil {
 			return err
@@ -63,16 +86,17 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 	out, err := p.runNodeos(ctx, "--full-version")
 	if err != nil {
 		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
-		if p.Node.Container != "" {
+		if inContainer {
 			text = "nodeos exists only in the container, but the manager must run it on the host"
 		}
 		name := strings.TrimSpace("nodeos " + p.info.Version)
-		return &Problem{text, "install " + name + " here, or specify its path: --nodeos PATH"}
+		return &Problem{text, "install " + name + " here, in a folder of PATH, or specify its path: --nodeos PATH"}
 	}
 	if got := releaseVersion(out); p.info.Version != "" && got != releaseVersion(p.info.Version) {
 		return &Problem{
 			fmt.Sprintf("%s is version %s, but the running node is %s", p.Program, got, p.info.Version),
-			"only the version that wrote the state is sure to read it: install it, or first restart the old node with this binary",
+			"only the version that wrote the state is sure to read it: install it, specify its path with --nodeos PATH, " +
+				"or first restart the old node with this binary",
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package attach
 
 import (
 	"cmp"
+	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,12 @@ type PublicSettings struct {
 	MaxAge           time.Duration
 	MaxBody          uint64   // in bytes; 0 means the default
 	Paths            []string // besides the standard ones
+}
+
+// servesPublicly reports whether the public API answers at an address. On a wildcard, it does so for IPv4 and IPv6.
+func (p *Plan) servesPublicly(address string) bool {
+	host, port, _ := net.SplitHostPort(address)
+	return host == "::" && p.Public == "0.0.0.0:"+port
 }
 
 // publicAPI carries over the settings of the old node's public port, and lists what that port no longer offers.
@@ -43,6 +50,10 @@ func (p *Plan) publicAPI() {
 	p.PublicSettings = public
 	s.change("%s is served by Roundtable's public API, with the same CORS origin (%s); nodeos listens on %s",
 		p.Public, cmp.Or(public.AllowOrigin, "none"), p.HTTP)
+	if strings.HasPrefix(p.Public, "0.0.0.0:") {
+		addPlanLine(&s.warnings, "unlike nodeos, the public API also answers over IPv6 on %s: check the firewall, "+
+			"or name one address in public_api.listen", p.Public)
+	}
 
 	closed := []string{"/v1/chain/push_block"}
 	for _, plugin := range []struct{ name, path string }{

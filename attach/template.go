@@ -46,6 +46,7 @@ type Settings struct {
 	Changes  []string // descriptions of the changes, without secrets
 
 	dropped   []string // what is not carried over, without secrets
+	warnings  []string // what the operator must see to, without secrets
 	keosdKeys []string // the public keys that the old node signs with through keosd
 	reads     []string // files that the node must be able to read
 	sockets   []string // sockets that the node creates
@@ -194,6 +195,9 @@ func (c *converter) convertProvider(value, line string) error {
 		return c.keosd(public, secret)
 	case found && kind == "KEY":
 		if c.isPeerKey(public) {
+			addPlanLine(&c.s.warnings, "%s is in no schedule, so it counts as the peer key of p2p-bp-gossip-endpoint: "+
+				"its private key stays in %s, and signs no block. If it is a spare signing key, "+
+				"first move it from config.ini to a --key-file", public, Template)
 			c.lines = append(c.lines, withoutComment(line))
 			return nil
 		}

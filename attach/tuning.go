@@ -13,6 +13,8 @@ import (
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/netaddr"
+	"roundtable/node"
 	"roundtable/node/running"
 )
 
@@ -235,20 +237,36 @@ func (p *Plan) listUnitCommands(ctx context.Context, s *System, unit string) {
 
 // listAPIPeers lists the peers that were added through the API, and so are in no configuration file.
 func (p *Plan) listAPIPeers(ctx context.Context) {
-	address := p.Node.Endpoint("net_ro")
-	if address == "" || !p.Node.Has("net_api_plugin") {
+	gossips := len(p.Node.All("p2p-bp-gossip-endpoint")) > 0 // then nodeos finds peers by itself
+	if gossips || !p.Node.Has("net_api_plugin") {
 		return
 	}
-	c, err := Endpoint{Address: address}.dial()
+	connections, err := p.api.net.connections(ctx)
 	if err != nil {
+		addPlanLine(&p.trialResults, "not checked: whether peers were added through the API, because it does not tell")
 		return
 	}
-	defer c.Close()
-	connections, _ := c.Connections(ctx)
+	configured := p.Node.All("p2p-peer-address")
+	for _, entry := range p.Node.All("p2p-auto-bp-peer") {
+		_, address, _ := strings.Cut(entry, ",")
+		configured = append(configured, address)
+	}
 	for _, connection := range connections {
-		// With gossip, nodeos finds peers by itself.
-		if !strings.Contains(p.Settings.Template, connection.Peer) && len(p.Node.All("p2p-bp-gossip-endpoint")) == 0 {
+		isIncoming := connection.Peer == ""
+		if !isIncoming && !netaddr.Contains(configured, connection.Peer) {
 			p.Settings.drop("the peer %s, which was added through the API; add it to node.peers", connection.Peer)
 		}
 	}
+}
+
+func (e Endpoint) connections(ctx context.Context) ([]node.Connection, error) {
+	if e.Address == "" {
+		return nil, errNoAPI
+	}
+	c, err := e.dial()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Connections(ctx)
 }
