@@ -86,6 +86,13 @@ type planStatus struct {
 	dueText   string
 	next      int64 // next due time, in Unix ms
 	nextBlock uint32
+
+	missedFor time.Duration // since when it has been too late
+
+	// If the run is overtaken, latest or latestBlock is the newest due time that has passed. Otherwise they equal next
+	// and nextBlock.
+	latest      int64
+	latestBlock uint32
 }
 
 // statusOfPlan returns a plan's status. head is needed for plans scheduled by blocks; 0 if unknown.
@@ -96,6 +103,9 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
 		d := planStatus{due: h >= fires && head != 0, overtaken: h >= next, dueText: fmt.Sprintf("block %d", p.DueBlock)}
 		d.missed = isTooLate(d, p, int64(h)-int64(fires), chain.SlotMillis)
+		const blockTime = chain.SlotMillis * time.Millisecond
+		sinceFires := time.Duration(int64(h)-int64(fires)) * blockTime
+		d.missedFor = missedFor(p, sinceFires, time.Duration(int64(h)-int64(next))*blockTime)
 		if h >= next {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
 		}
@@ -103,6 +113,10 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 			return d, newPlanError("its next block would exceed the highest block number")
 		}
 		d.nextBlock = uint32(next)
+		d.latestBlock = d.nextBlock
+		if d.overtaken {
+			d.latestBlock -= p.Blocks
+		}
 		return d, nil
 	}
 	due := time.UnixMilli(p.Due)
@@ -113,13 +127,39 @@ func statusOfPlan(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	fires := FiresAt(p)
 	d := planStatus{due: !now.Before(fires), overtaken: !now.Before(following), dueText: due.UTC().Format(time.RFC3339)}
 	d.missed = isTooLate(d, p, now.Sub(fires).Milliseconds(), 1)
+	d.missedFor = missedFor(p, now.Sub(fires), now.Sub(following))
+	d.latest = following.UnixMilli()
 	if d.overtaken {
+		d.latest = latestDue(p, following, now).UnixMilli()
 		if following, err = NextDue(p, now); err != nil {
 			return planStatus{}, err
 		}
 	}
 	d.next = following.UnixMilli()
 	return d, nil
+}
+
+// latestDue returns a time-based plan's last due time that is not after now. passed is any such due time.
+func latestDue(p fsm.Plan, passed, now time.Time) time.Time {
+	// A cron expression can only be searched forward, so bisect. Nothing is due after end, up to now.
+	for end := now; passed.Before(end); {
+		middle := passed.Add(end.Sub(passed) / 2)
+		if next, err := NextDue(p, middle); err == nil && !next.After(now) {
+			passed = next
+		} else {
+			end = middle
+		}
+	}
+	return passed
+}
+
+// missedFor returns for how long it has been too late for a run, given the times since it should have fired and since
+// the next one was due.
+func missedFor(p fsm.Plan, sinceFires, sinceNext time.Duration) time.Duration {
+	if p.Late > 0 {
+		return sinceFires - time.Duration(p.Late)*time.Millisecond
+	}
+	return sinceNext
 }
 
 // isTooLate reports whether it is too late to fire a plan. The delay is given in multiples of unit ms.

@@ -26,7 +26,7 @@ type fireInput struct {
 // entry, which the state machine accepts only once, however many members propose it.
 //
 //   - While the plan's last operation runs, the plan waits. At the next due time, the waiting run is skipped.
-//   - A run that is too late is skipped or, with CatchUp, made up once.
+//   - A run that is too late is skipped or, with CatchUp, made up once. A skip never drops the newest run that is due.
 //   - Near one of our windows, or while no member is fit, the plan waits, unless it is too late.
 //   - A failed operation is retried with backoff, if possible by another member.
 func planFire(in fireInput) (*fsm.FirePlan, string) {
@@ -43,20 +43,23 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	fire := &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Next: d.next, NextBlock: d.nextBlock}
 	skip := func(why string) (*fsm.FirePlan, string) {
 		fire.Skip = fmt.Sprintf("it was due at %s: %s", d.dueText, why)
+		fire.Next = d.latest
+		fire.NextBlock = d.latestBlock
 		return fire, ""
 	}
+	tooLate := d.missed && !p.CatchUp
 	switch {
 	case !d.due:
 		return in.planRetry(last)
-	case running && d.overtaken:
+	case running && (d.overtaken || tooLate):
 		return skip(fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID))
 	case running:
 		return nil, fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID)
 	}
 	start, reason := in.startWithRoom()
 	switch {
-	case d.missed && !p.CatchUp:
-		return skip(cmp.Or(reason, "the cluster had no leader at that time"))
+	case tooLate:
+		return skip(cmp.Or(reason, in.missedReason(d, last)))
 	case start == nil && d.overtaken && reason == nothingToVerify:
 		return skip(reason)
 	case reason != "":
@@ -64,6 +67,18 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	}
 	fire.Start = start
 	return fire, ""
+}
+
+// missedReason returns what is known about why a run that nothing prevents any more did not start in time.
+func (in fireInput) missedReason(d planStatus, last fsm.Operation) string {
+	deadline := in.at.Add(-d.missedFor)
+	switch {
+	case last.Ended != 0 && last.Ended >= deadline.Add(-firePollInterval).UnixMilli():
+		return fmt.Sprintf("its previous run, %s %d, was still running", last.Kind, last.ID)
+	case in.since.Add(newLeaderGrace).After(deadline):
+		return "the cluster had no leader at that time"
+	}
+	return "it could not start in time"
 }
 
 // ExplainPlan returns why a due plan does not fire, or "". Unlike PlanReason, it works on any member.

@@ -13,8 +13,8 @@ import (
 const (
 	// firstRetryDelay doubles with each further retry.
 	firstRetryDelay = time.Minute
-	// defaultRetryWindow is how long after a failure a retry may start if the plan sets no Tries. A later retry could
-	// stop a node at a time of day that the operator did not choose.
+	// defaultRetryWindow is how long after a failure a retry may start if the plan sets no Tries, or has been
+	// saved or enabled since. A later retry could stop a node at a time of day that the operator did not choose.
 	defaultRetryWindow = time.Hour
 	// avoidPeriod is how long a plan avoids a member that has failed.
 	avoidPeriod = 7 * 24 * time.Hour
@@ -22,11 +22,18 @@ const (
 
 func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	p, tries, ended := in.plan, in.state.PlanRetries(in.plan), time.UnixMilli(last.Ended)
-	byDefault := p.Tries == 0
-	switch {
-	case p.Try >= tries || last.Outcome != fsm.Failed && last.Outcome != fsm.Expired:
+	if last.Outcome != fsm.Failed && last.Outcome != fsm.Expired {
 		return nil, ""
-	case byDefault && in.at.Sub(ended) > defaultRetryWindow:
+	}
+	byDefault := p.Tries == 0
+	used, whole := in.retriesUsed()
+	reset := in.wasResetAfter(last)
+	switch {
+	case used >= tries:
+		return nil, ""
+	case reset && !whole: // it is unknown whether any are left
+		return nil, ""
+	case (byDefault || reset) && in.at.Sub(ended) > defaultRetryWindow:
 		return nil, ""
 	case last.Kind == fsm.KindVerify && in.state.Backups[last.Task.Backup].Fault != "":
 		return nil, "" // it found corruption, and another member would read the same bytes
@@ -38,14 +45,36 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 			return nil, fmt.Sprintf("%s %d failed on %s, and %s", last.Kind, last.ID, last.Task.Member, why)
 		}
 	}
-	if at := ended.Add(backoff.Delay(firstRetryDelay, 64*firstRetryDelay, p.Try)); in.at.Before(at) {
+	if at := ended.Add(backoff.Delay(firstRetryDelay, 64*firstRetryDelay, used)); in.at.Before(at) {
 		return nil, fmt.Sprintf("%s %d failed: retry %d of %d starts at %s",
-			last.Kind, last.ID, p.Try+1, tries, at.UTC().Format(time.RFC3339))
+			last.Kind, last.ID, used+1, tries, at.UTC().Format(time.RFC3339))
 	}
 	if reason != "" {
 		return nil, reason
 	}
 	return &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Again: true, Start: start}, ""
+}
+
+// retriesUsed returns how many retries the plan's last run has had. Plan.Try may be too low, because the state resets
+// it when the plan is saved, enabled or skipped. So the run's operations are counted too. whole reports whether the
+// state still has the first of them.
+func (in fireInput) retriesUsed() (used int, whole bool) {
+	operations := 0
+	for _, o := range in.state.Remembered() {
+		if o.Task != nil && o.Task.Plan == in.plan.ID && o.Started >= in.plan.Fired {
+			operations++
+			whole = whole || o.Started == in.plan.Fired
+		}
+	}
+	return max(in.plan.Try, operations-1), whole
+}
+
+// wasResetAfter reports whether the plan was saved, enabled or skipped since an operation began.
+func (in fireInput) wasResetAfter(o fsm.Operation) bool {
+	return slices.ContainsFunc(in.state.History, func(e fsm.Event) bool {
+		resets := e.Kind == "plan.put" || e.Kind == "plan.set" || e.Kind == "plan.skipped"
+		return resets && e.Subject == in.plan.ID && e.Index > o.ID
+	})
 }
 
 // defaultRetryBlocker returns why a default retry (Tries is 0) must wait, or "". Such a retry never runs on the same

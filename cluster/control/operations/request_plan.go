@@ -78,12 +78,17 @@ func (m *Coordinator) firstDue(s *fsm.State, p fsm.Plan) (int64, uint32, error) 
 	return due.UnixMilli(), 0, nil
 }
 
-// SetPlan disables or enables a plan. Enabling it restarts its schedule from now.
+// SetPlan disables or enables a plan. Enabling a disabled plan restarts its schedule from now.
 func (m *Coordinator) SetPlan(ctx context.Context, id string, disabled bool) error {
 	s, _ := m.cluster.View()
 	p, ok := s.Plans[id]
 	c := fsm.SetPlan{ID: id, Disabled: disabled}
-	if ok && !disabled {
+	switch {
+	case !ok || disabled:
+	case !p.Disabled:
+		c.Due = p.Due
+		c.DueBlock = p.DueBlock
+	default:
 		var err error
 		if c.Due, c.DueBlock, err = m.firstDue(s, p); err != nil {
 			return err
