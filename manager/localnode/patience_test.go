@@ -45,6 +45,7 @@ func TestTheGateWaitsForAnExtension(t *testing.T) {
 	defer n.Close()
 	noderig.Deaf(n)
 	n.Monitor = node.NewMonitor(node.MonitorConfig{}) // the gate asks it whether the chain has instant finality
+	n.Supervisor = new(node.Supervisor)
 
 	check(n.Gate.Listen())
 	ctx, cancel := context.WithCancel(t.Context())
