@@ -8,6 +8,7 @@ import (
 
 	"roundtable/cluster"
 	"roundtable/cluster/health"
+	"roundtable/fsm"
 )
 
 func TestARefusedRemovalMovesNoFinalizerKey(t *testing.T) {
@@ -40,5 +41,25 @@ func TestARefusedRemovalMovesNoFinalizerKey(t *testing.T) {
 				t.Errorf("got %s and a moved key: %t; want removed and moved: %t", resp.Status, moved.Load(), c.removed)
 			}
 		})
+	}
+}
+
+func TestAFormerMemberCanBeRemovedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*fsm.State)
+		want   int
+	}{
+		"never a member":          {func(*fsm.State) {}, http.StatusNotFound},
+		"removed":                 {func(s *fsm.State) { s.Banned = map[string]int64{"x": 1} }, http.StatusOK},
+		"lost in a recovery":      {func(s *fsm.State) { s.Lost = map[string]string{"x": "x:9876"} }, http.StatusOK},
+		"admitted, never started": {func(s *fsm.State) { s.Invites = map[string]fsm.Invite{"i": {Member: "x", Used: 1}} }, http.StatusOK},
+	} {
+		w := newWorld(t)
+		state, _ := w.View()
+		c.change(state)
+		resp := call(t, listen(t, w.server(t, func(*Config) {})), http.MethodDelete, "/cluster/members/x", "", nil)
+		if resp.StatusCode != c.want {
+			t.Errorf("%s: got %s, want %d", name, resp.Status, c.want)
+		}
 	}
 }

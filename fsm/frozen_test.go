@@ -197,6 +197,9 @@ func TestFreeze(t *testing.T) {
 	}}, "restart s", "ok s")
 	start(FailTrial{ID: newest(t, w.live).ID, Verdict: Verdict{Member: "s", Reason: "it hangs"}}, "failed")
 	start(EndTrial{Member: "s", Operation: newest(t, w.live).ID})
+	start(withP2P("p", "p:9876", EntryVersion))
+	start(withP2P("p", "p:9877", EntryVersion))
+	start(RemoveMember{ID: "p", Ban: true})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -1,6 +1,9 @@
 package fsm
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Member is a manager's record in the cluster's state. It is independent of raft's configuration, so the record remains
 // when dead-server cleanup removes a member from raft.
@@ -152,7 +155,11 @@ func (c PutMember) apply(s *State, e Entry) error {
 		}
 		m.Joined, m.Nonvoter, m.Until, m.Paused = e.At, false, 0, false
 	}
-	s.Members, s.Lost = withMember(s.Members, m), without(s.Lost, m.ID)
+	s.Members = withMember(s.Members, m)
+	if before := cmp.Or(old.P2P, s.Lost[m.ID]); before != m.P2P {
+		s.rememberPeer(before) // after the new record, whose entry version may be lower
+	}
+	s.Lost = without(s.Lost, m.ID)
 	if !known {
 		s.Invites = dropInvites(s.Invites, unusedInviteOf(m.ID)) // it no longer needs an invite
 	}
@@ -237,6 +244,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 		s.Invites = dropInvites(s.Invites, func(n Invite) bool { return n.Member == c.ID }) // the ban supersedes its admission time
 		s.Banned = putBounded(s.Banned, c.ID, e.At, maxBanned, func(at int64) int64 { return at })
 	}
+	s.rememberPeer(s.Members[c.ID].P2P)
 	members := make(map[string]Member, len(s.Members))
 	for id, m := range s.Members {
 		if id != c.ID {

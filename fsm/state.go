@@ -83,6 +83,9 @@ type State struct {
 
 	// Entry version 10.
 	Series []BackupSeries `json:"series,omitempty"` // per backup kind and repository; bounded by Backups
+
+	// Entry version 12.
+	FormerPeers []string `json:"former_peers,omitempty"` // p2p addresses that members have left, oldest first, bounded
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -156,7 +156,10 @@ func (m *manager) peerFacts(s *fsm.State) peerFacts {
 			facts.announced = append(facts.announced, r.Node)
 		}
 	}
-	facts.members = append(facts.members, slices.Sorted(maps.Values(s.Lost))...)
+	// Where others produce too, a node without peers is cut off, whoever has a former member's address now.
+	if view, _ := m.local.Monitor.View(); hasAllProducers(s, view) || !knowsProducers(s, view) {
+		facts.members = slices.Concat(facts.members, slices.Sorted(maps.Values(s.Lost)), s.FormerPeers)
+	}
 	if answers := m.local.peers.answers.Load(); answers != nil {
 		facts.answers = *answers
 	}

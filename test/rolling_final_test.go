@@ -51,10 +51,10 @@ const beforeExpiringDoubt = "45b50b1"
 // beforeWholeLines is a release whose gate needs each log line and its newline in two writes.
 const beforeWholeLines = "ef01500"
 
-// beforeBlockLines is a release that has the present entry version, so there is nothing to finalize.
+// beforeBlockLines is the first release with entry version 11.
 const beforeBlockLines = "05a9a45"
 
-// beforeCustomFolders is the newest release. It has the present entry version too.
+// beforeCustomFolders is the newest release.
 const beforeCustomFolders = "7710519"
 
 func TestRollsFromEntryVersion11(t *testing.T) { rollByReloads(t, beforeBlockLines) }
@@ -87,7 +87,6 @@ func rollByReloads(t *testing.T, release string) {
 	b.addRollingJobs()
 	b.Up()
 	b.awaitWork()
-	hasOlderEntries := release != beforeBlockLines && release != beforeCustomFolders
 	for i, program := range []string{current, old, current} {
 		nodes := b.NodePIDs()
 		box.Must(t, os.Rename(files.WriteMode(t, installed+".new", files.Read(t, program), 0o755), installed))
@@ -101,7 +100,7 @@ func rollByReloads(t *testing.T, release string) {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
 		b.awaitWork()
-		if i == 2 && hasOlderEntries {
+		if i == 2 {
 			b.finalize()
 		}
 		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))

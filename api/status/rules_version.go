@@ -32,6 +32,7 @@ var featuresByVersion = map[uint32][]string{
 		"a plan's default retry", "remembering the verifications of expired backups",
 	},
 	11: {"applying a changed retention period to a job's existing items"},
+	12: {"remembering the p2p addresses of members that have moved or left"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -132,16 +133,28 @@ func (m *Manager) reportedRepositories() []string {
 	return append([]string{}, m.repositories()...)
 }
 
-// MissesPeers reports whether a node has no p2p peers even though some outside the cluster are configured [L7].
+// MissesPeers reports whether a node has no p2p peers even though some outside the cluster are configured [L7]. Where
+// others produce too, a former member's address counts as outside: it may be a relay's by now.
 func MissesPeers(s *fsm.State, n NodeView) bool {
-	return n.Peers == 0 && len(outsidePeers(s, n)) > 0
+	if n.Peers != 0 {
+		return false
+	}
+	isForeign := func(producer string) bool { return !s.Cluster.Ours(producer) }
+	if len(s.Cluster.Producers) > 0 && slices.ContainsFunc(n.Schedule, isForeign) {
+		return len(peersExcept(n, memberPeers(s))) > 0
+	}
+	return len(outsidePeers(s, n)) > 0
 }
 
-// outsidePeers returns the node's configured peers that are not members' nodes. It resolves no host names: the manager
-// has already left out the members that it recognized by them.
+// outsidePeers returns the node's configured peers that are not the nodes of present or former members. It resolves no
+// host names: the manager has already left out the members that it recognized by them.
 func outsidePeers(s *fsm.State, n NodeView) []string {
-	members := memberPeers(s)
-	return slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return netaddr.Contains(members, p) })
+	lost := slices.Collect(maps.Values(s.Lost))
+	return peersExcept(n, slices.Concat(memberPeers(s), lost, s.FormerPeers))
+}
+
+func peersExcept(n NodeView, addresses []string) []string {
+	return slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return netaddr.Contains(addresses, p) })
 }
 
 // reportedBlocks holds the newest blocks that this member reported as signed. Safe for concurrent use.
@@ -178,17 +191,13 @@ func (m *Manager) ReportedBlocks(slot chain.Slot) []chain.Block {
 	return list
 }
 
-// memberPeers lists the p2p addresses of the members' nodes, including members that a recovery removed and that have not
-// joined again.
+// memberPeers lists the p2p addresses of the members' nodes.
 func memberPeers(s *fsm.State) []string {
 	var list []string
 	for _, m := range s.Members {
 		if m.P2P != "" {
 			list = append(list, m.P2P)
 		}
-	}
-	for _, p2p := range s.Lost {
-		list = append(list, p2p)
 	}
 	return list
 }
