@@ -197,17 +197,21 @@ func (s *System) findContainerByData(ctx context.Context, r *Record, recreate st
 // currentOwner returns the record's owner with the container that stands for it now. After an error, it returns the
 // owner as recorded.
 func (s *System) currentOwner(ctx context.Context, r *Record) (Owner, error) {
-	o := r.Owner
 	c, err := s.findContainer(ctx, r)
 	if err != nil {
-		return o, err
+		return r.Owner, err
 	}
+	return r.Owner.of(c), nil
+}
+
+// of returns the owner with the identity and the restart policy of a container.
+func (o Owner) of(c *container) Owner {
 	o.Container = c.ID
 	o.Name = c.name()
 	if policy := c.restartPolicy(); policy != "no" { // "no" is what attach sets
 		o.Restart = policy
 	}
-	return o, nil
+	return o
 }
 
 // checkContainerStarts checks that the engine could start the old node's container.

@@ -66,14 +66,26 @@ func (s *System) stopContainer(ctx context.Context, r *Record, isRunning bool) e
 	if err := s.setRestart(ctx, o, "no"); err != nil {
 		return err
 	}
-	_, err = s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
+	return s.haltContainer(ctx, o)
+}
+
+func (s *System) haltContainer(ctx context.Context, o Owner) error {
+	_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
 	return err
 }
 
 func (s *System) startContainer(ctx context.Context, r *Record, isRunning bool) error {
-	o, err := s.currentOwner(ctx, r)
+	c, err := s.findContainer(ctx, r)
 	if err != nil {
 		return err
+	}
+	o := r.Owner.of(c)
+	// A container that was started on the guard file keeps failing. The engine then waits up to a minute between its
+	// attempts, and ignores a start.
+	if !isRunning && c.State.Status == "restarting" {
+		if err := s.haltContainer(ctx, o); err != nil {
+			return err
+		}
 	}
 	if !isRunning {
 		if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {

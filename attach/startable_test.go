@@ -174,6 +174,18 @@ func (e *fakeEngine) run(_ context.Context, _ string, args ...string) (string, e
 	return "", errors.New("Error: No such container: " + last)
 }
 
+func TestAContainerThatKeepsFailingIsStartedAtOnce(t *testing.T) {
+	var c container
+	c.State.Status = "restarting"
+	c.HostConfig.RestartPolicy.Name = "unless-stopped"
+	engine := fakeEngine{containers: map[string]container{"id": c}}
+	s := &System{Run: engine.run}
+	must(t, s.start(t.Context(), &Record{Owner: Owner{Engine: "docker", Container: "id", Restart: "always"}}, false))
+	if want := []string{"stop --time 600 id", "start id", "update --restart=unless-stopped id"}; !slices.Equal(engine.changes, want) {
+		t.Errorf("got %q, want %q", engine.changes, want)
+	}
+}
+
 func TestAContainerIsFoundAfterItWasRecreated(t *testing.T) {
 	dir := t.TempDir()
 	named := func(name string, sources ...string) container {
