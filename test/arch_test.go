@@ -43,6 +43,7 @@ var siblings = map[string]string{
 	"internal/feature/sharedconf":    "config textfile",
 	"internal/feature/verifyrest":    "fsm",
 	"internal/feature/capability":    "fsm",
+	"internal/feature/hardfork":      "fsm",
 	"internal/feature/leaseanswer":   "fsm",
 	"internal/feature/downtime":      "fsm",
 	"internal/feature/opstep":        "",

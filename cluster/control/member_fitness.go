@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/internal/feature/opstep"
 	"roundtable/internal/feature/serving"
 	"roundtable/internal/feature/trial"
@@ -227,6 +228,8 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return fmt.Sprintf("its clock is %d ms off the median", r.OffsetMs)
 	case r.Head.Slot+maxHeadLag < best:
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
+	case !planned && hardfork.Benched(s, id, now):
+		return "has missed the hard fork, and still runs the previous version"
 	case !planned:
 		return behindStateReason(s, id, r, slotAt(now))
 	}

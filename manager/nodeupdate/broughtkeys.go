@@ -12,6 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/fsm"
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -220,6 +221,9 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	me, usable := u.Config().Manager.ID, u.missingKeys(finalizerkey.Keys(u.permittedConfig().Template))
 	if len(usable) == 0 || u.configs.checkKeys(finalizerkey.Keys(u.adopted.Template)) != nil ||
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
+		return false
+	}
+	if node, _ := u.Node.Monitor.View(); hardfork.NearReason(s, node.Head.Num) != "" {
 		return false
 	}
 	alone := !slices.ContainsFunc(s.MemberIDs(), func(id string) bool { return id != me && s.Members[id].MaySign() })

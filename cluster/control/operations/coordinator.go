@@ -72,7 +72,7 @@ type Coordinator struct {
 
 	backupIDs atomic.Uint64       // number of backup ids created
 	stopMu    sync.Mutex          // held while an operation has the node stopped
-	turnMu    sync.Mutex          // held while it is this member's turn to take a snapshot
+	turnLock  chan struct{}       // held while it is this member's turn to take a snapshot
 	waiting   waitReasons[uint64] // why operations are waiting
 	plans     waitReasons[string] // why due plans have not fired
 
@@ -98,6 +98,7 @@ func New(c Config) *Coordinator {
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
 		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
+	m.turnLock = make(chan struct{}, 1)
 	m.restores = newSnapshotRestores(m)
 	return m
 }
@@ -142,6 +143,7 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 		&sweepController{Coordinator: m},
 		&rolloutController{Coordinator: m},
 		&wrongVersionController{Coordinator: m},
+		&forkFollower{Coordinator: m, since: since},
 	} {
 		wg.Go(func() { m.lease.Loop(ctx, c) })
 	}

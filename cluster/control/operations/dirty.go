@@ -129,7 +129,9 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 	}
 	for _, o := range s.RunningOperations() {
 		part, ok := o.Current().Part(member)
-		if o.Task != nil && o.Kind == fsm.KindRestore && o.Task.Member == member || o.Rolling() && ok && part.Ended == 0 {
+		restores := o.Task != nil && o.Kind == fsm.KindRestore && o.Task.Member == member
+		rolls := o.Rolling() && ok && part.Ended == 0 && o.Current().Name != fsm.StepTrigger // that wait may take weeks
+		if restores || rolls {
 			return fsm.Backup{}, fmt.Sprintf("%s %d is working on its node", o.Kind, o.ID)
 		}
 	}

@@ -126,7 +126,7 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 	c.log.Debug("refused", "operation", o.ID, logkey.Err, err)
 	s, _ := c.cluster.View()
 	if now := c.now(); now.UnixMilli() > max(o.Deadline, c.planView(s, o).stabilityDeadline()) &&
-		now.Sub(c.since) > newLeaderGrace {
+		now.Sub(c.since) > newLeaderGrace && !awaitsBlock(o) {
 		err = control.Expire(ctx, c.cluster, o)
 	}
 	return true, err

@@ -17,7 +17,12 @@ import (
 // rollingMember performs this member's steps of rolling operations.
 type rollingMember struct {
 	*stepRunner
-	armedBy uint64 // the operation that scheduled a pause at a block; 0: none
+	armedBy    uint64   // the operation that scheduled a pause at a block; 0: none
+	armedAside armedRun // see standAside
+
+	// The last operations for which this process has installed the version, and made up for a snapshot. Only the
+	// worker goroutine uses them.
+	stagedBy, snapshotBy uint64
 }
 
 func newRollingMember(m *Coordinator) *rollingMember {
@@ -40,8 +45,8 @@ func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 	case c.run != nil:
 		return c.report(ctx)
 	case !ok:
-		return 0, c.disarm(ctx, s)
-	case !c.now().Before(time.UnixMilli(o.Deadline)):
+		return c.idle(ctx, s)
+	case !c.now().Before(time.UnixMilli(o.Deadline)) && !awaitsBlock(o):
 		return 0, nil // past the deadline: the leader decides what happens
 	case c.hold(o.Current().Name):
 		return control.HoldWait, nil
@@ -70,6 +75,9 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (summary string, e
 	}
 	switch j.step {
 	case fsm.StepStage:
+		if j.roll.Upgrade.HardFork {
+			return c.stageForFork(ctx, j)
+		}
 		return c.stage(ctx, j)
 	case fsm.StepTrigger:
 		return c.awaitTrigger(ctx, j)
@@ -80,19 +88,22 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (summary string, e
 	case fsm.StepRestart, fsm.StepSwitch, fsm.StepUndo:
 		return c.replace(ctx, j)
 	case fsm.StepArm:
-		return "", c.updater.Arm(ctx, j.roll.Upgrade.AtBlock)
+		return c.arm(ctx, j)
 	case fsm.StepFork:
 		return c.fork(ctx, j)
 	}
 	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
+// downStates are the states of a node that neither runs nor starts.
+var downStates = []string{"stopped", "failed", "backoff"}
+
 // target returns the version and configuration to run after a step ("" if unchanged), and whether the node must be
 // stopped. After a crash during the step, the node may already be running them.
 func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 	s, _ := c.cluster.View()
 	want, view := s.Homes[c.id], c.updater.View()
-	down := slices.Contains([]string{"stopped", "failed", "backoff"}, c.node.View().State)
+	down := slices.Contains(downStates, c.node.View().State)
 	switch {
 	case j.step == fsm.StepSwitch:
 		tag = j.roll.Upgrade.Tag
@@ -125,8 +136,14 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	tag, config, stop := c.target(j)
 	j.mayDamage = c.node.View().State == "running" || j.part.Incarnation != c.incarnation
 	if stop && j.step == fsm.StepRestart && tag != "" { // reinstall it, in case the home was lost
-		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.report(percent/4, text) }); err != nil {
+		wanted := cmp.Or(c.missedFork(tag), &fsm.Upgrade{Tag: tag}) // a hard fork's has the checksum
+		if _, err := c.updater.Stage(ctx, *wanted, func(percent int, text string) { j.report(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
+		}
+	}
+	if stop && j.step == fsm.StepSwitch {
+		if err := c.restage(ctx, j); err != nil {
+			return "", err
 		}
 	}
 	var warning string
@@ -166,8 +183,15 @@ const clockSlack = time.Second
 
 // restart stops and starts the node if stop is set, then checks its health and version.
 func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config string, stop bool) (string, error) {
-	if stop && j.step == fsm.StepSwitch {
-		if err := c.updater.Ready(ctx, *j.roll.Upgrade); err != nil {
+	var upgrade *fsm.Upgrade
+	switch j.step {
+	case fsm.StepSwitch:
+		upgrade = j.roll.Upgrade
+	case fsm.StepRestart:
+		upgrade = c.missedFork(tag)
+	}
+	if stop && upgrade != nil {
+		if err := c.updater.Ready(ctx, *upgrade); err != nil {
 			return "", fmt.Errorf("not ready for the upgrade: %w", err)
 		}
 	}
@@ -221,7 +245,9 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 	}
 	from := c.node.View().Head.Num
 	refresh := refreshAt(j.roll, c.id, from)
+	staging := newLateStaging()
 	for {
+		staging.try(ctx, c, j)
 		if u.AtBlock == 0 {
 			triggered, summary, err := c.updater.Triggered(ctx, u)
 			switch {
@@ -230,7 +256,7 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 			case err != nil && ctx.Err() == nil:
 				j.report(0, "cannot check the upgrade's trigger: "+err.Error())
 			case err == nil:
-				j.report(0, "waits for the upgrade's trigger")
+				j.report(0, cmp.Or(staging.fault, "waits for the upgrade's trigger"))
 			}
 		} else {
 			head := c.node.View().Head.Num
@@ -245,7 +271,7 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 			if from < at && head > from {
 				percent = int(100 * uint64(head-from) / uint64(at-from))
 			}
-			j.report(percent, fmt.Sprintf("waits for block %d", at))
+			j.report(percent, cmp.Or(staging.fault, fmt.Sprintf("waits for block %d", at)))
 		}
 		if !control.Sleep(ctx, triggerPollInterval) {
 			return "", ctx.Err()
@@ -288,6 +314,12 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 			return "", ctx.Err()
 		}
 	}
+	s, _ := c.cluster.View()
+	if o, _ := s.Operation(j.op); wasExcused(o, fsm.StepArm, c.id) {
+		if err := c.prepareFork(ctx, j); err != nil {
+			return "", err
+		}
+	}
 	c.pauseAt(ctx, "stop "+j.step)
 	if err := c.restartWhenAllowed(ctx, j, u.Tag, ""); err != nil {
 		return "", err
@@ -303,7 +335,13 @@ const armPollInterval = 50 * time.Millisecond
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	armedFor, failed := struct{ run, resumes uint64 }{}, ""
+	lastUp := c.now()
 	for c.node.View().Head.Num < at {
+		if !slices.Contains(downStates, c.node.View().State) {
+			lastUp = c.now()
+		} else if c.now().Sub(lastUp) > forkSilenceLimit && c.othersHavePassed(j) {
+			return errMissedBlock
+		}
 		current := armedFor
 		current.run, current.resumes = c.node.View().Run, c.lease.Resumes()
 		if current != armedFor && c.node.View().State == "running" {

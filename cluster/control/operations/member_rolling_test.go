@@ -448,7 +448,7 @@ func TestAStopAtABlockIsTakenBack(t *testing.T) {
 		w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000
 		a := runMember(t, w)
 		time.Sleep(5 * time.Second)
-		if calls := a.home.said(); !slices.Equal(calls, []string{"arm"}) {
+		if calls := a.home.said(); !slices.Equal(calls, []string{"arm", "ready"}) {
 			t.Fatalf("asked %v", calls)
 		}
 		a.group.Set(func(s *fsm.State) {
@@ -456,7 +456,7 @@ func TestAStopAtABlockIsTakenBack(t *testing.T) {
 			s.Operations[0].Outcome = fsm.Failed
 		})
 		time.Sleep(5 * time.Second)
-		if calls := a.home.said(); !slices.Equal(calls, []string{"arm", "disarm"}) {
+		if calls := a.home.said(); !slices.Equal(calls, []string{"arm", "ready", "disarm"}) {
 			t.Errorf("asked %v", calls)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
@@ -38,6 +39,7 @@ func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	c.stagedBy = j.op
 	reason := c.snapshotReason(ctx, j, u.Tag)
 	if reason == "" {
 		return summary, ctx.Err()
@@ -112,7 +114,7 @@ const snapshotAttempts = 5
 // withinLimit runs work under the operation's per-member time limit. The step's own deadline also includes any time
 // that the planner allowed for a snapshot.
 func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (string, error)) (string, error) {
-	limit := time.Duration(j.roll.Limit) * time.Millisecond
+	limit := time.Duration(j.roll.Limit)*time.Millisecond + j.extraTime
 	limitCtx, cancel := j.withLimit(ctx, limit, errLimit)
 	defer cancel()
 	summary, err := work(limitCtx)
@@ -161,7 +163,7 @@ func snapshotDelayReason(s *fsm.State, o fsm.Operation, id string) string {
 }
 
 // refreshBlocks is the gap between two members' final snapshots before a hard fork: 10 minutes.
-const refreshBlocks = 1200
+const refreshBlocks = hardfork.RefreshBlocks
 
 // refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never. A
 // recent snapshot shortens the replay, during which production is stopped.
@@ -173,13 +175,17 @@ func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	return r.Upgrade.AtBlock - ahead
 }
 
-// refreshSnapshot renews a standby's snapshot for a hard fork. On failure, the snapshot from staging remains.
-func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
+// refreshSnapshot renews a standby's snapshot for a hard fork, and reports whether none is due any more. On failure,
+// the snapshot from staging remains.
+func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) bool {
 	tag := j.roll.Upgrade.Tag
+	if c.snapshotReason(ctx, j, tag) == "" {
+		return true
+	}
 	s, _ := c.cluster.View()
 	_, moving := s.HandoffOf(c.id)
-	if moving || s.Lease.Open() && s.Lease.Holder == c.id || c.snapshotReason(ctx, j, tag) == "" {
-		return
+	if moving || (s.Lease.Open() && s.Lease.Holder == c.id) {
+		return false
 	}
 	err := c.inTurn(ctx, true, func(*turn) error {
 		_, err := c.snapshot(ctx, j, tag)
@@ -189,4 +195,5 @@ func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
 	if err != nil && ctx.Err() == nil {
 		c.log.Warn("the chain snapshot for the hard fork was not renewed", logkey.Err, err)
 	}
+	return err == nil
 }

@@ -63,6 +63,9 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		r.Members = restartableMembers(s, m.cluster.Peers())
 	}
 	roll := &fsm.Roll{Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &r.Upgrade}
+	if err := m.checkTriggerBlock(s, r.Upgrade); err != nil {
+		return 0, err
+	}
 	if r.HardFork {
 		if head := m.headNum(s); r.AtBlock <= head+minForkLeadBlocks {
 			return 0, control.Refuse(ErrUpgrade,
@@ -85,6 +88,26 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		r.SHA256 = m.resolveChecksum(ctx, r.Upgrade)
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: roll}, r.Limit, r.Queue, key)
+}
+
+// checkTriggerBlock refuses an upgrade whose block is too far away, and a hard fork that another upgrade would keep in
+// the queue until its block has passed.
+func (m *Coordinator) checkTriggerBlock(s *fsm.State, u fsm.Upgrade) error {
+	head := m.headNum(s)
+	if head != 0 && u.AtBlock > head && timeOfBlocks(u.AtBlock-head) > maxWait {
+		days := (u.AtBlock - head) / daySlots
+		return control.Refuse(ErrUpgrade,
+			fmt.Sprintf("block %d is about %d days away: the head is block %d", u.AtBlock, days, head),
+			"check --at-block, or repeat the command when the block is less than 30 days away")
+	}
+	for _, o := range s.RunningOperations() {
+		if u.HardFork && hasTrigger(o) && o.Roll.Upgrade.AtBlock >= u.AtBlock {
+			return control.Refuse(fsm.ErrBusy,
+				fmt.Sprintf("upgrade %d waits for block %d, and only one upgrade runs at a time", o.ID, o.Roll.Upgrade.AtBlock),
+				fmt.Sprintf("to replace it, first run: roundtable operations cancel %d", o.ID))
+		}
+	}
+	return nil
 }
 
 // cannotPauseRE matches the versions that lack pause_at_block: Leap 5.0 and Spring 1.0.

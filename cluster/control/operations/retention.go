@@ -111,6 +111,9 @@ func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if len(s.Backups) == 0 || c.clockProblem() != "" {
 		return retentionInterval, nil
 	}
+	if c.planView(s, fsm.Operation{}).forkIsNearReason() != "" {
+		return retentionInterval, nil
+	}
 	var errs error
 	for _, repository := range planSweep(s, c.now()) {
 		t := fsm.Task{Repository: repository, Limit: c.taskLimit(fsm.KindSweep, 0).Milliseconds()}

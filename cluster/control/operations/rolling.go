@@ -1,12 +1,14 @@
 package operations
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/internal/feature/opstep"
 )
 
@@ -28,7 +30,7 @@ const (
 	newLeaderGrace   = 10 * time.Second // a new leader waits this long for reports before failing an operation
 	// armBlocks is how many blocks in advance the nodes are told to pause at a hard fork. From then on no other
 	// operation starts.
-	armBlocks = 600
+	armBlocks = hardfork.ArmBlocks
 	// minForkLeadBlocks is how many blocks before a hard fork it becomes too late to schedule that pause.
 	minForkLeadBlocks = 20
 )
@@ -53,7 +55,7 @@ type rollPlan struct {
 // to stop a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
-	return p.returnProductionFirst(p.planStep())
+	return p.nameChangedMembers(p.returnProductionFirst(p.planStep()))
 }
 
 func (p *rollPlan) planStep() decision {
@@ -61,7 +63,10 @@ func (p *rollPlan) planStep() decision {
 		return d
 	}
 	if p.cancelIsDue() {
-		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
+		return p.finish(fsm.Canceled, p.endReason())
+	}
+	if d, ok := giveWayToFork(p.planInput); ok {
+		return d
 	}
 	if o, ok := p.child(); ok {
 		return p.wait("handoff %d to %s, at %q", o.ID, o.Handoff.To, o.Current().Name)
@@ -84,13 +89,16 @@ func (p *rollPlan) planStep() decision {
 	case fsm.StepResume:
 		return p.planResume()
 	}
-	if !p.step.Over() && !p.late() {
+	if d, ok := p.keepForkMoving(); ok {
+		return d
+	}
+	if !p.step.Over() && (!p.late() || awaitsBlock(p.op)) {
 		return p.planRunningStep()
 	}
 	fault := p.fault()
 	switch p.step.Name {
 	case fsm.StepStage, fsm.StepTrigger, fsm.StepSnapshot:
-		if fault != "" {
+		if fault := cmp.Or(fault, p.stagedNowhere()); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
 		return p.planAfterStaging()
@@ -105,7 +113,7 @@ func (p *rollPlan) planStep() decision {
 	case fault != "":
 		return p.undo(fault)
 	case p.roll.Cancel && p.crashFault() == "" && len(p.state.Left(p.op)) > 0:
-		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
+		return p.finish(fsm.Canceled, p.endReason())
 	}
 	return p.next()
 }
@@ -164,8 +172,9 @@ func (p *rollPlan) planValidation() decision {
 				"check that its home was created by roundtable init")
 		}
 	}
+	forkGoesOn := hardfork.Is(p.op) && len(missing) < len(left)
 	switch {
-	case len(missing) > 0:
+	case len(missing) > 0 && !forkGoesOn:
 		return p.waitUntil(p.planDeadline(), strings.Join(missing, "; "))
 	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
 		return p.finish(fsm.Done, "all nodes already run "+p.roll.Upgrade.Tag)
@@ -180,6 +189,8 @@ func (p *rollPlan) planAfterStaging() decision {
 	waited := p.step.Name != fsm.StepStage
 	head := p.bestHeadNum()
 	switch {
+	case len(p.state.Left(p.op)) == 0:
+		return p.failWithoutMembers()
 	case u.HardFork && head == 0:
 		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
 	case u.HardFork && head+minForkLeadBlocks > u.AtBlock:
@@ -196,7 +207,7 @@ func (p *rollPlan) planAfterStaging() decision {
 	}
 	switch reverting := p.awaitedRevert(); {
 	case u.HardFork:
-		return p.advanceTo(fsm.StepArm, armTimeout, "", p.state.Left(p.op)...)
+		return p.advanceTo(fsm.StepArm, max(armTimeout, timeOfBlocks(u.AtBlock-head)), "", p.state.Left(p.op)...)
 	case reverting != "":
 		return p.waitUntil(p.planDeadline()+busyTimeout.Milliseconds(),
 			reverting+" must return to its previous configuration first")
@@ -246,12 +257,15 @@ func (p *rollPlan) next() decision {
 	if fault := p.crashFault(); fault != "" {
 		return p.undo(fault)
 	}
-	left := p.state.Left(p.op)
 	if d, ok := p.checkTrial(); ok {
 		return d
 	}
-	if len(left) == 0 {
+	if len(p.state.Left(p.op)) == 0 {
 		return p.finishOnLastMember()
+	}
+	left := p.reachable()
+	if len(left) == 0 {
+		return p.finishWithoutSkipped()
 	}
 	if reason := p.earlierFailureReason(); reason != "" {
 		return p.finish(fsm.Failed, reason)

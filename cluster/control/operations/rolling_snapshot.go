@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 )
 
 // firstSnapshot chooses the standby that takes the operator's requested chain snapshot before any node stops.
@@ -57,8 +58,15 @@ func (p *rollPlan) takesSnapshot(id string) bool {
 
 // stepLimit returns the time allowed for a member's restart or version switch, including any snapshot before it.
 func (p *rollPlan) stepLimit(id string) time.Duration {
-	if p.takesSnapshot(id) {
+	if p.takesSnapshot(id) || p.catchesUpWithFork(id) {
 		return p.limit() + snapshotTimeout
 	}
 	return p.limit()
+}
+
+// catchesUpWithFork reports whether a restart brings a member to the version of a hard fork that it has missed. Nothing
+// was staged for a restart, so it is unknown whether the member needs a snapshot.
+func (p *rollPlan) catchesUpWithFork(id string) bool {
+	fork, ok := hardfork.Passed(p.state.Remembered())
+	return ok && p.op.Kind == fsm.KindRestart && hardfork.LeftBehind(p.state, fork, id)
 }

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"strings"
@@ -182,7 +183,7 @@ func (w *operationFixture) decide() string {
 		}
 		return text
 	case d.giveUp != nil:
-		return "give up " + d.giveUp.Member + ": " + d.giveUp.Fault
+		return "give up " + d.giveUp.Member + ": " + cmp.Or(d.giveUp.Fault, d.giveUp.Text)
 	case d.crash != nil:
 		return "note the crash of " + d.crash.Member
 	case d.failTrial != nil:
@@ -444,7 +445,7 @@ func TestPlanRolling(t *testing.T) {
 		"when the time has come":         {forking(fsm.StepTrigger, everybody...).ended("b", ""), "turn arm of a b c for 1m0s"},
 		"one cannot be told":             {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "no such call"), "failed: c: no such call"},
 		"one is not told in time": {forking(fsm.StepArm, everybody...).ended("a", "").
-			ended("b", "").later(planTimeout), "failed: c did not tell its node where to stop within"},
+			ended("b", "").later(planTimeout), "give up c: it did not tell its node where to stop in time"},
 		"all were told too late": {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", "").head(1000), "failed: too late for the hard fork at block 1000: the head is block 1000"},
 		"to the fork":            {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn fork of a b c for 2m40s"},
 		"they are at it":         {forking(fsm.StepFork, everybody...).ended("a", ""), "wait: fork: b, c"},

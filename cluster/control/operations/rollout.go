@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
@@ -83,6 +84,9 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
 	offers := map[string]string{}
 	if s.Cluster.Maintenance || disrupted(s) || failedConfigMember(s) != "" {
+		return offers
+	}
+	if hardfork.NearReason(s, newestBlock(s, peers)) != "" {
 		return offers
 	}
 	for id, h := range s.Homes {

@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/hardfork"
 	"roundtable/internal/feature/hostloss"
 	"roundtable/internal/feature/opstep"
 )
@@ -181,6 +182,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
+	case p.isFarBehind(id) && p.nearHardFork(own.Takes):
+		return snapshotPlan{}
 	case p.isFarBehind(id):
 		return snapshotPlan{now: true, skipTurn: true}
 	case p.state.OnlyNode() == id && p.snapshotConsent:
@@ -260,8 +263,5 @@ func (p *planView) untilOurSlot() time.Duration {
 // nearHardFork reports whether a snapshot could interfere with a hard fork, which takes its own snapshots (refreshAt).
 func (p *planView) nearHardFork(takes time.Duration) bool {
 	reach := newestBlock(p.state, p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
-	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
-		return o.Rolling() && o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork &&
-			reach+uint32(armBlocks+refreshBlocks*len(o.Roll.Members)) >= o.Roll.Upgrade.AtBlock
-	})
+	return hardfork.NearReason(p.state, reach) != ""
 }

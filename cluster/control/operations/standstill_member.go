@@ -88,8 +88,12 @@ type turn struct {
 
 // inTurn takes a turn and renews it until work returns. If ctx is canceled, the next manager process finishes the turn.
 func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
-	m.turnMu.Lock()
-	defer m.turnMu.Unlock()
+	select {
+	case m.turnLock <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-m.turnLock }()
 	t := &turn{Coordinator: m, proposing: make(chan struct{}, 1)}
 	if err := t.setHalted(ctx, halted); err != nil {
 		return err

@@ -21,7 +21,8 @@ type stepRun struct {
 	cancel    context.CancelFunc
 	done      chan struct{}
 	timeLimit time.Duration
-	until     time.Time // the step's initial deadline
+	extraTime time.Duration // the part of timeLimit that this member's own configuration adds
+	until     time.Time     // the step's initial deadline
 
 	began      time.Time
 	canceled   bool      // the controller canceled the run; used only by Reconcile

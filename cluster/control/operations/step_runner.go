@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/hint"
 	"roundtable/notify"
 )
@@ -114,7 +115,16 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 		began: time.Now(),
 	}
 	j.extends = !o.Strict && extendable(s) && j.timeLimit <= fsm.MaxTask*time.Millisecond/2
-	ctx, cancel := j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)
+	if extra := c.extraTime(o); extra > 0 && j.extends {
+		j.extraTime = extra
+		j.timeLimit += extra
+		j.advanced = time.Now() // so that the later deadline is reported
+		left += extra
+	}
+	cancel := func() {}
+	if !awaitsBlock(o) {
+		ctx, cancel = j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)
+	}
 	j.current.percent = part.Percent
 	c.run, c.reported, c.reportedAt = j, progress{percent: part.Percent, text: part.Text}, time.Time{}
 	go func() {
@@ -127,6 +137,15 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 			j.setResult(ctx, text, err)
 		}
 	}()
+}
+
+// extraTime returns by how much this member's limit for a restart exceeds the operation's. That one comes from the member
+// that started the operation, which may be a witness and so know nothing about nodes.
+func (c *stepRunner) extraTime(o fsm.Operation) time.Duration {
+	if !o.Rolling() || !opstep.Of(o.Current().Name).RollsOne() || c.updater == nil {
+		return 0
+	}
+	return c.updater.View().Limit - time.Duration(o.Roll.Limit)*time.Millisecond
 }
 
 // report reports the run's result or, periodically, its progress.

@@ -35,7 +35,10 @@ type taskPlan struct {
 func planTask(in planInput) decision {
 	p := taskPlan{planView: newPlanView(in), task: *in.op.Task}
 	if p.cancelIsDue() && !p.step.Over() {
-		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
+		return p.finish(fsm.Canceled, p.endReason())
+	}
+	if d, ok := giveWayToFork(in); ok {
+		return d
 	}
 	switch p.step.Name {
 	case fsm.StepQueued:
@@ -139,9 +142,12 @@ func (p *taskPlan) startWaitHalfElapsed() bool {
 	return p.millis() > max(p.step.Since+taskPlanTimeout.Milliseconds()/2, p.snapshotWaitDeadline()-fsm.PlanTime/2)
 }
 
-// startBlocker returns why a backup should not start although the member is fit, or "". It checks whether the later
-// steps could run now.
+// startBlocker returns why a task should not start although the member is fit, or "". For a backup, it checks whether
+// the later steps could run now.
 func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
+	if reason := p.forkIsNearReason(); reason != "" && t.Plan != "" {
+		return reason
+	}
 	if kind != fsm.KindBackup {
 		return ""
 	}

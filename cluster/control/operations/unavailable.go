@@ -55,7 +55,9 @@ func (p *planView) awaitsRepair(id string) bool {
 // giveUp fails the step for an unavailable member. The operation then continues as after any other failure.
 func (p *planView) giveUp() (d decision, ok bool) {
 	ended := func(part fsm.Part) bool { return part.Ended != 0 }
-	awaitsChain := p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended)
+	sawBlock := func(part fsm.Part) bool { return ended(part) && !part.Has(fsm.CauseGivenUp) }
+	awaitsFork := p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, sawBlock)
+	awaitsChain := p.step.Name == fsm.StepTrigger || awaitsFork
 	for _, part := range p.step.Parts {
 		if awaitsChain && !p.awaitsRepair(part.Member) {
 			continue

@@ -1,0 +1,131 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+// excusedFrom adds an earlier step from which b was excused.
+func (w *operationFixture) excusedFrom(step string) *operationFixture {
+	part := fsm.Part{Member: "b", Incarnation: incB, Ended: 1, Cause: fsm.CauseGivenUp}
+	w.op.Steps = slices.Insert(w.op.Steps, len(w.op.Steps)-1, fsm.Step{Name: step, Parts: []fsm.Part{part}})
+	return w
+}
+
+func failing(call string) func(*memberFixture) {
+	return func(a *memberFixture) {
+		a.home.block = func(_ context.Context, got string, _ func(int, string)) error {
+			if got == call {
+				return errors.New("no luck")
+			}
+			return nil
+		}
+	}
+}
+
+func wantCalls(t *testing.T, a *memberFixture, want ...string) {
+	t.Helper()
+	time.Sleep(time.Second)
+	if got := a.home.said(); !slices.Equal(got, want) {
+		t.Fatalf("got calls %q, want %q", got, want)
+	}
+}
+
+func TestAMemberThatIsNotReadyDoesNotFailAHardFork(t *testing.T) {
+	for call, wantExcused := range map[string]bool{"arm": false, "ready": true} {
+		synctest.Test(t, func(t *testing.T) {
+			a := runMember(t, forkAt(fsm.StepArm, 600, "a", "b", "c"), failing(call))
+			wantCalls(t, a, "arm", "ready")
+			if got := a.last(); !got.Ended || got.Fault != "" || (got.Cause == fsm.CauseGivenUp) != wantExcused {
+				t.Errorf("%s fails: got %+v, want no fault, and an excuse: %t", call, got, wantExcused)
+			}
+		})
+	}
+}
+
+func TestAnExcusedMemberMakesUpForItAtTheBlock(t *testing.T) {
+	excused := func() *operationFixture {
+		return forkAt(fsm.StepFork, 0, "a", "b", "c").excusedFrom(fsm.StepStage).excusedFrom(fsm.StepArm)
+	}
+	atBlock := func(a *memberFixture) { a.at(forkBlock) }
+	synctest.Test(t, func(t *testing.T) {
+		wantCalls(t, runMember(t, excused(), atBlock), "stage v2", "ready", "become v2,")
+	})
+	synctest.Test(t, func(t *testing.T) {
+		a := runMember(t, excused(), atBlock, failing("ready"))
+		wantCalls(t, a, "stage v2", "ready")
+		if got := a.last(); !strings.Contains(got.Fault, "not ready for the upgrade") {
+			t.Errorf("got %+v, want the hook's failure", got)
+		}
+	})
+}
+
+func TestAMemberThatReturnsInTheWaitInstallsTheVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepTrigger, 9000, "a", "b", "c").excusedFrom(fsm.StepStage)
+		wantCalls(t, runMember(t, w), "stage v2")
+	})
+}
+
+func TestTheWaitForABlockOutlastsItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := runMember(t, forkAt(fsm.StepTrigger, 9000, "a", "b", "c"))
+		time.Sleep(2 * time.Minute)
+		a.at(forkBlock - armBlocks)
+		time.Sleep(5 * time.Second)
+		if got := a.last(); !got.Ended || got.Fault != "" {
+			t.Errorf("got %+v, want the block to be reported", got)
+		}
+	})
+}
+
+func TestAMemberWithoutAPartStopsAtTheHardFork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepFork, 100, "a", "c").joinedLater("b").holder("b")
+		a := runMember(t, w, func(a *memberFixture) { a.at(forkBlock - 100) })
+		wantCalls(t, a, "arm")
+		a.nodeChanges(func(v *control.NodeView) { v.Run++ })
+		wantCalls(t, a, "arm", "arm")
+		a.at(forkBlock)
+		wantCalls(t, a, "arm", "arm")
+		if s, _ := a.group.View(); !s.Lease.Released {
+			t.Errorf("got lease %+v, want it released", s.Lease)
+		}
+	})
+}
+
+// A witness has no limit of its own to give to a rollout that it starts.
+func TestAMembersOwnLimitAppliesUnlessTheRequestHasOne(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b")
+			w.op.Strict = strict
+			a := runMember(t, w, func(a *memberFixture) {
+				a.home.view.Limit = 10 * time.Minute
+				a.home.block = func(ctx context.Context, _ string, _ func(int, string)) error {
+					control.Sleep(ctx, 2*time.Minute)
+					return ctx.Err()
+				}
+			})
+			for range 300 {
+				time.Sleep(time.Second)
+				a.worker.wake()
+			}
+			if got := a.last(); !got.Ended || (got.Fault != "") != strict {
+				t.Errorf("limit in the request: %t: got %+v", strict, got)
+			}
+			extended := slices.ContainsFunc(a.reports(), func(r fsm.ReportOperation) bool { return r.Deadline != 0 })
+			if extended == strict {
+				t.Errorf("limit in the request: %t: got a later deadline: %t", strict, extended)
+			}
+		})
+	}
+}
