@@ -37,6 +37,9 @@ type homeDisk struct {
 	staged  map[string]bool
 	limit   time.Duration // upgrade.step_timeout
 
+	hookRan  bool // upgrade.hook
+	switched versionSwitch
+
 	// Formats of the state (rolling_snapshot_test.go).
 
 	formatted bool     // the state has otherFormat's format
@@ -51,6 +54,18 @@ type homeDisk struct {
 	swapped bool   // aside exists
 	of      uint64 // the operation that replaced the data
 	dirty   bool   // the node cannot start with the current data
+}
+
+// versionSwitch describes the first change of a node's version.
+type versionSwitch struct {
+	slot   chain.Slot
+	hooked bool // the hook had run
+}
+
+func (d *homeDisk) firstSwitch() versionSwitch {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.switched
 }
 
 func newHomeDisk() *homeDisk {
@@ -149,7 +164,12 @@ func (h *home) Stage(ctx context.Context, u fsm.Upgrade, say func(int, string)) 
 	return "sha256 00", ctx.Err()
 }
 
-func (h *home) Ready(context.Context, fsm.Upgrade) error { return nil }
+func (h *home) Ready(context.Context, fsm.Upgrade) error {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
+	h.disk.hookRan = true
+	return nil
+}
 
 func (h *home) isDead() bool {
 	select {
@@ -180,6 +200,9 @@ func (h *home) Become(ctx context.Context, tag, config string, say func(int, str
 		return h.interrupted(ctx)
 	}
 	h.disk.mu.Lock()
+	if tag != "" && tag != h.disk.current && h.disk.switched.slot == 0 {
+		h.disk.switched = versionSwitch{slot: chain.SlotAt(time.Now().UnixMilli()), hooked: h.disk.hookRan}
+	}
 	if tag != "" {
 		h.disk.current = tag
 	}

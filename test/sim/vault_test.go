@@ -20,6 +20,8 @@ type store struct {
 	mu      sync.Mutex
 	backups map[string]*stored
 	broken  bool // it does not answer
+
+	slowCopy time.Duration // added to the time for which a backup stops a node; set before the members start
 }
 
 type stored struct {
@@ -142,7 +144,7 @@ func (v *vault) Copy(ctx context.Context, _ operations.BackupTask, say func(int,
 	defer v.alone()()
 	v.stop()
 	say(50, "copying")
-	err := v.takes(ctx, 3*time.Second)
+	err := v.takes(ctx, 3*time.Second+v.store.slowCopy)
 	return errors.Join(err, v.start(ctx))
 }
 
