@@ -61,13 +61,18 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 	for i, next := range leases[1:] {
 		lost := leases[i]
 		handedOver := lost.Released && slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
-			return o.Handoff != nil && o.Handoff.Epoch == lost.Epoch && o.Handoff.To == next.Holder
+			return o.Handoff != nil && o.Handoff.Epoch == lost.Epoch && o.Handoff.To == next.Holder && movedLease(o)
 		})
 		if at := next.First.UnixMilli(); at > since && next.Holder != lost.Holder && !handedOver {
 			list = append(list, Failover{Lost: lost, At: at})
 		}
 	}
 	return list
+}
+
+// movedLease reports whether a handoff got as far as moving the lease. If not, a failover may have chosen its target.
+func movedLease(o fsm.Operation) bool {
+	return o.Outcome == fsm.Done || slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepStart })
 }
 
 // Pending reports whether a changed node is still on trial: it has yet to run for upgrade.min_ready without a crash, or
