@@ -86,18 +86,35 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 // hasOptions reports whether the options describe a member. If not, the home is used as is.
 func (opts Options) hasOptions() bool { return opts.Cluster != "" || opts.Join != "" }
 
+// putInputs copies the operator's files into the home. It replaces none until it has checked them all.
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
+	var files []stagedFile
 	if in.Keys != nil {
-		if err := Put(opts.Home, KeysFile, in.Keys); err != nil {
+		keys, err := stageKeys(opts.Home, in.Keys)
+		if err != nil {
 			return err
 		}
-		if _, err := gate.NewFileSigner(filepath.Join(opts.Home, KeysFile)); err != nil {
-			return hint.With(err, "run this again with --key-file FILE")
+		defer keys.discard()
+		files = append(files, keys)
+	}
+	if in.Template != nil && !opts.Witness {
+		text, err := readTemplate(opts.Home, in.Template)
+		if err != nil {
+			return err
 		}
+		in.Template = Text(text)
 	}
 	if in.Snapshot != nil {
 		host.printf("Copying the snapshot into %s.", opts.Home)
-		if err := Put(opts.Home, SnapshotFile, in.Snapshot); err != nil {
+		snapshot, err := stage(opts.Home, SnapshotFile, in.Snapshot)
+		if err != nil {
+			return err
+		}
+		defer snapshot.discard()
+		files = append(files, snapshot)
+	}
+	for _, f := range files {
+		if err := f.commit(); err != nil {
 			return err
 		}
 	}
@@ -105,6 +122,34 @@ func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
 		return nil
 	}
 	return putTemplate(ctx, opts, in.Template)
+}
+
+// stageKeys stages the key file, unless a manager could not use it.
+func stageKeys(home string, open Input) (stagedFile, error) {
+	const advice = "run this again with --key-file FILE"
+	text, err := readText(open, "--key-file")
+	if err != nil {
+		return stagedFile{}, err
+	}
+	defer clear(text)
+	if _, err := gate.ParseKeys(text); err != nil {
+		return stagedFile{}, hint.With(fmt.Errorf("%w: %w; no file was replaced", gate.ErrKeyFile, err), advice)
+	}
+	return stage(home, KeysFile, Text(string(text)))
+}
+
+// readTemplate returns the text of a new nodeos.ini, unless it must not replace the present one.
+func readTemplate(home string, open Input) (string, error) {
+	text, err := readText(open, "--config-template")
+	if err != nil {
+		return "", err
+	}
+	trial, err := stage(home, TemplateFile, Text(string(text)))
+	if err != nil {
+		return "", err
+	}
+	trial.discard() // putTemplate may add the node's finalizer keys
+	return string(text), nil
 }
 
 // putTemplate writes nodeos.ini. If the node has no finalizer key, it generates one in a separate file.
@@ -115,7 +160,7 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 	}
 	text := old
 	if open != nil {
-		if text, err = readText(open); err != nil {
+		if text, err = readText(open, "--config-template"); err != nil {
 			return err
 		}
 	}
@@ -180,13 +225,13 @@ func canVote(ctx context.Context, opts Options) bool {
 	return signs && !node.IsLeap5(ctx, node.Program{Path: nodeos})
 }
 
-func readText(open Input) ([]byte, error) {
+func readText(open Input, flag string) ([]byte, error) {
 	file, err := open()
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := textlimit.ReadAll(file, "--config-template")
+	text, err := textlimit.ReadAll(file, flag)
 	if err != nil {
 		return nil, err
 	}

@@ -24,35 +24,61 @@ func Text(text string) Input {
 	return func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }
 }
 
-// Put atomically copies a file into a home. If it replaces a different file, it keeps a copy.
+// Put atomically copies a file into a home. If it replaces a different file, it keeps a copy. It does not replace a
+// usable file by an unusable one.
 func Put(home, name string, open Input) error {
-	source, err := open()
+	f, err := stage(home, name, open)
 	if err != nil {
 		return err
+	}
+	defer f.discard()
+	return f.commit()
+}
+
+// stagedFile is a checked copy of an input, next to the file that it will become.
+type stagedFile struct {
+	home, name, temp string
+	sum              []byte
+}
+
+// stage copies an input into a home under a temporary name. The caller must call discard.
+func stage(home, name string, open Input) (f stagedFile, err error) {
+	source, err := open()
+	if err != nil {
+		return f, err
 	}
 	defer source.Close()
 	path := filepath.Join(home, name)
 	if _, err := os.Stat(home); err != nil {
-		return hint.With(err, "specify the manager's home with --home or --instance")
+		return f, hint.With(err, "specify the manager's home with --home or --instance")
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end the path with a slash")
+		return f, hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end the path with a slash")
 	}
 	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
-		return err
+		return f, err
 	}
-	temp := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
-	defer func() { _ = os.Remove(temp) }()
-	sum, err := writeTemp(temp, source)
+	f = stagedFile{home: home, name: name, temp: filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")}
+	f.sum, err = writeTemp(f.temp, source)
+	if err == nil {
+		err = checkReplacement(path, f.temp)
+	}
 	if err != nil {
-		return err
+		f.discard()
 	}
-	if old, err := checksum(path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old, sum) {
-		if err := keepCopy(home, name); err != nil {
+	return f, err
+}
+
+func (f stagedFile) discard() { _ = os.Remove(f.temp) } // it is gone after a commit
+
+func (f stagedFile) commit() error {
+	path := filepath.Join(f.home, f.name)
+	if old, err := checksum(path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old, f.sum) {
+		if err := keepCopy(f.home, f.name); err != nil {
 			return err
 		}
 	}
-	if err := os.Rename(temp, path); err != nil {
+	if err := os.Rename(f.temp, path); err != nil {
 		return err
 	}
 	return durable.Sync(filepath.Dir(path))
