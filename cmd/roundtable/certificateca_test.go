@@ -159,7 +159,7 @@ func TestAMemberThatMissedTheNewCAIsToldHowToGetIt(t *testing.T) {
 
 func TestCertificateCommandsCheckTheirInputFirst(t *testing.T) {
 	r := newCARotation(t, true)
-	for _, server := range []string{"", "h1:9080", "http://127.0.0.1:9080"} {
+	for _, server := range []string{"h1:9080", "http://127.0.0.1:9080"} {
 		r.refuses(r.m2, "https URL", "renew", "--server", server)
 	}
 	writeFile(t, security.InHome(r.m2).CA, "an error page\n")

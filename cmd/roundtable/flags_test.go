@@ -41,3 +41,42 @@ func TestLimitIsADuration(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyValueIsNotTakenForAll(t *testing.T) {
+	for _, args := range [][]string{
+		{"maintenance", "on", ""},
+		{"maintenance", "off", " "},
+		{"maintenance", "on", "--member", ""},
+		{"maintenance", "on", "b", "--for", ""},
+		{"handoff", ""},
+		{"handoff", "--to="},
+		{"handoff", "b", "--at", ""},
+		{"restart", "", "--rolling"},
+		{"leader", "transfer", "--to", ""},
+		{"upgrade", "v2", "--yes", "--members", ""},
+		{"upgrade", "v2", "--yes", "--members", ","},
+		{"upgrade", "v2", "--yes", "--feature", ""},
+		{"upgrade", "v2", "--yes", "--sha256", ""},
+		{"backup", "restore", "b1", "--yes", "--member", ""},
+		{"token", "create", "bob", "--role", "read", "--ttl", ""},
+		{"rollout", "--context", ""},
+		{"job", "run", ""},
+		{"certificate", "renew", "--home", ""},
+	} {
+		f := newFakeAPI(t)
+		code, _, errs := command(append(args, "--server", f.URL)...)
+		if code != exit.Usage || !strings.Contains(errs, " is empty") || f.changed() {
+			t.Errorf("%q: got exit code %d and %q, want a usage error and no request", args, code, errs)
+		}
+	}
+	f := newFakeAPI(t)
+	f.on("POST /cluster/maintenance", wire.MaintenanceSet{On: true})
+	mustRun(t, "maintenance", "on", "--token", "", "--server", f.URL)
+}
+
+func TestAnUpgradeAtBlockZeroDoesNotStartNow(t *testing.T) {
+	f := newFakeAPI(t)
+	if code, _, errs := command("upgrade", "v2", "--yes", "--at-block", "0", "--server", f.URL); code != exit.Usage || f.changed() {
+		t.Errorf("got exit code %d and %q, want a usage error and no request", code, errs)
+	}
+}

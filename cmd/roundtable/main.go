@@ -39,8 +39,11 @@ func run(args []string, m machine) int {
 	root.SetIn(m.stdin)
 	root.SetOut(m.stdout)
 	root.SetErr(m.stderr)
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		started = true
+		if err := checkNotEmpty(cmd, args); err != nil {
+			return err
+		}
 		return selectInstance(cmd)
 	}
 	root.SetArgs(args)

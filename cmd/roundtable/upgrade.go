@@ -41,6 +41,9 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 		ValidArgsFunction: firstArg(completeVersions),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		req.Tag = args[0]
+		if cmd.Flags().Changed("at-block") && req.AtBlock == 0 {
+			return exit.Usagef("to upgrade now, leave --at-block out", "there is no block 0")
+		}
 		if rowText != "" {
 			row, err := parseRow(rowText)
 			if err != nil {
