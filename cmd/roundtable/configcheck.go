@@ -13,6 +13,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -72,12 +73,19 @@ func checkConfig(ctx context.Context, con *console, file string) error {
 	if problems == nil {
 		problems = errors.Join(checkOwnConfig(ctx, c), doctor.CheckKeyFiles(c), checkLastResortKey(c), checkDataFolders(c))
 	}
+	var doubt *config.Problem
+	if problems == nil {
+		doubt, problems = checkTemplateEdits(ctx, con, c)
+	}
 	verdict := configCheckResult{File: file, OK: problems == nil, Problems: []configProblem{}}
 	for _, p := range config.Problems(problems) {
 		verdict.Problems = append(verdict.Problems, configProblem{p.Key, p.Error(), p.Hint})
 	}
 	if verdict.OK {
 		verdict.Warnings = configWarnings(c, con.environment.Err)
+		if doubt != nil {
+			verdict.Warnings = append(verdict.Warnings, configProblem{doubt.Key, doubt.Error(), doubt.Hint})
+		}
 		verdict.NotChecked = skippedChecks(c, con.environment.Err)
 	}
 	err := con.showValue(verdict, func(w *term.Printer) {
@@ -139,6 +147,25 @@ func checkDataFolders(c *config.Config) error {
 		return nil
 	}
 	return &config.Problem{File: c.File(), Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
+}
+
+// checkTemplateEdits rejects edits of nodeos.ini that the manager rejects. They are only a doubt if the chain could not
+// be asked, or if the file is a candidate outside the home, which may come with a new nodeos.ini.
+func checkTemplateEdits(ctx context.Context, con *console, c *config.Config) (doubt *config.Problem, err error) {
+	if !c.HasNode() {
+		return nil, nil
+	}
+	certain, err := nodeupdate.CheckTemplate(ctx, c, con.now())
+	refusal, refused := errors.AsType[*node.ConfigError](err)
+	if !refused {
+		return nil, nil
+	}
+	template, _ := c.Template()
+	problem := &config.Problem{File: template, Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
+	if certain && fsutil.SamePath(filepath.Dir(c.File()), c.Manager.Home) {
+		return nil, problem
+	}
+	return problem, nil
 }
 
 // configWarnings returns the warnings for a valid file. envErr is the error from reading the environment file.

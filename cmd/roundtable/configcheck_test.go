@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -209,6 +210,40 @@ func TestConfigCheckRefusesAFolderWithoutTheNodesData(t *testing.T) {
 	}
 	p.write("nodeos.ini", "blocks-dir = "+p.home+"/node/data/blocks\n")
 	mustRun(t, "config", "check", "--home", p.home)
+}
+
+func TestConfigCheckRefusesWhatTheManagerRejectsInTheTemplate(t *testing.T) {
+	const key = "PUB_BLS_first"
+	const line = "signature-provider = " + key + "=KEY:PVT_BLS_x\n"
+	p := newPatient(t)
+	p.write("nodeos.ini", "max-clients = 1\n"+line)
+	c, err := loadConfig(p.home)
+	must(t, err)
+	u, err := nodeupdate.Open(c, nodeupdate.Options{
+		Node: new(localnode.Node), Settings: localnode.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
+	})
+	must(t, err)
+	p.write("configs/kept.json", fmt.Sprintf(`{"adopted": %q, "worked": %[1]q}`, u.View().Config))
+	p.write("node/config/config.ini", line)
+	expect := func(when string, wantCode int, want string) {
+		t.Helper()
+		code, out, errs := command("config", "check", "--home", p.home)
+		if code != wantCode || !strings.Contains(out+errs, want) || strings.Contains(out+errs, "PVT") {
+			t.Errorf("%s: got exit code %d and %q, want %d and %q", when, code, out+errs, wantCode, want)
+		}
+	}
+	p.write("nodeos.ini", "")
+	expect("emptied", exit.Failed, "the file is empty now")
+	p.write("nodeos.ini", "# retire "+key+"\n")
+	expect("no node answers", exit.OK, "may still be active")
+
+	p.edit(p.http, strings.TrimPrefix(p.chain.URL, "http://"))
+	p.chain.on("POST /v1/chain/get_info", fmt.Sprintf(`{"head_block_num": 9, "head_block_time": %q}`, p.head))
+	const policy = `{"active_finalizer_policy": {"finalizers": [{"weight": 1, "public_key": %q}]}}`
+	p.chain.on("POST /v1/chain/get_finalizer_info", fmt.Sprintf(policy, key))
+	expect("retired while active", exit.Failed, "is still active")
+	p.chain.on("POST /v1/chain/get_finalizer_info", fmt.Sprintf(policy, "PUB_BLS_second"))
+	expect("retired after another key was activated", exit.OK, "is valid")
 }
 
 func TestAHomeThatIsADanglingLinkIsNamed(t *testing.T) {

@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
+	"roundtable/chain"
 	"roundtable/config"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/versions"
@@ -95,4 +98,57 @@ func CheckFolders(c *config.Config) error {
 		return nil //nolint:nilerr // the node has no configuration yet
 	}
 	return u.checkFolders(adopted, v)
+}
+
+// CheckTemplate returns the *node.ConfigError with which a manager would reject the edits of the node's template, such
+// as the removal of a finalizer key; otherwise nil. It asks the member's node about such a key, and writes nothing.
+// certain is false if the node could not tell, so that the manager may yet accept the edits.
+func CheckTemplate(ctx context.Context, c *config.Config, now time.Time) (certain bool, err error) {
+	u, v, err := openPreview(c)
+	if err == nil {
+		u.adopted, err = u.configs.get(u.configs.Adopted)
+	}
+	if err == nil {
+		u.votes, err = openVotes(c.Manager.Home)
+	}
+	if err != nil {
+		return false, nil //nolint:nilerr // the node has no configuration yet, or the manager reports a broken home
+	}
+	next, _, err := u.read(u.configs.Overlay, u.adopted, v)
+	if _, rejected := errors.AsType[*node.ConfigError](err); rejected {
+		return true, err
+	} else if err != nil {
+		return false, nil //nolint:nilerr // config.Load reports a file that cannot be read
+	}
+	if written, err := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")); err == nil {
+		u.supplied.written = finalizerkey.Keys(string(written))
+	}
+	if line := finalizerkey.Dropped(c.Manager.Home, u.adopted.Template, next.Template); line != "" {
+		next.Template = finalizerkey.Append(next.Template, line) // as rescueGeneratedKey will
+	}
+	if u.checkRemovedKeys(next) == nil {
+		return true, nil
+	}
+	u.removed.registered, u.removed.active = askNodeAbout(ctx, c.Node.HTTP, u.removed.missing, now)
+	certain = len(u.removed.registered) == len(u.removed.missing)
+	return certain, u.checkRemovedKeys(next)
+}
+
+// askNodeAbout is queryRegistered for a node that this process does not monitor.
+func askNodeAbout(ctx context.Context, address string, keys []string, now time.Time) (registered, active map[string]bool) {
+	client, err := node.NewClient(node.ClientConfig{Addr: address, Timeout: chainTimeout})
+	if err != nil {
+		return nil, nil
+	}
+	defer client.Close()
+	info, err := client.Info(ctx)
+	if err != nil {
+		return nil, nil
+	}
+	finalizers, err := client.FinalizerInfo(ctx)
+	if err != nil {
+		return nil, nil
+	}
+	sample := finalizerkey.Sample{Finalizers: finalizers, Now: chain.SlotAt(now.UnixMilli()), Head: info.Head().Slot}
+	return standingOnChain(ctx, client, sample, keys)
 }

@@ -153,12 +153,22 @@ func (u *Updater) queryRegistered(ctx context.Context, keys []string) (registere
 		return nil, nil
 	}
 	sample, err := u.sampleVotes(ctx)
-	if err != nil || !sample.Current() {
+	if err != nil {
+		return nil, nil
+	}
+	return standingOnChain(ctx, u.Node.Client, sample, keys)
+}
+
+// standingOnChain is queryRegistered for a sample of a node's votes.
+func standingOnChain(
+	ctx context.Context, client *node.Client, sample finalizerkey.Sample, keys []string,
+) (registered, active map[string]bool) {
+	if !sample.Current() {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
-	table, err := finalizerkey.Registered(ctx, u.Node.Client, "")
+	table, err := finalizerkey.Registered(ctx, client, "")
 	registered, active = map[string]bool{}, map[string]bool{}
 	for _, key := range keys {
 		active[key] = sample.InPolicy(key)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/fsm"
 	"roundtable/internal/feature/finalizerkey"
@@ -43,6 +44,10 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 			r.Template(next)
 			for file, text := range tc.files {
 				r.File(file, text)
+			}
+			_, previewed := CheckTemplate(t.Context(), r.Cfg, time.Now())
+			if asksChain := tc.registered != nil || tc.active != nil; !asksChain && (previewed == nil) != (tc.alarm == "") {
+				t.Errorf("got %v from a preview, want it to agree with the alarm %q", previewed, tc.alarm)
 			}
 			u.removed.registered, u.removed.active = tc.registered, tc.active
 			u.checkDisk()
