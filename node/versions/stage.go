@@ -82,7 +82,7 @@ func (h *Home) check(req Request) error {
 		return problem(ErrUnknown, "the manager creates it when it starts: roundtable reload", "%s is missing, and cannot be downloaded", Genesis)
 	}
 	if req.Source == "" {
-		return problem(ErrMissing, "on that host, put it into "+h.folder(req.Tag)+" with a run.toml, "+
+		return problem(ErrMissing, "on that host, put it into the home's versions/"+req.Tag+" with a run.toml, "+
 			"or set upgrade.source and upgrade.auto_install (see operate.md#upgrade-nodeos); then repeat the upgrade",
 			"version %s is not installed; installed versions: %s", req.Tag, h.installedTags())
 	}
@@ -132,11 +132,27 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 		return s, err
 	}
 	if err := h.check(req); err != nil {
-		return Staged{}, err
+		return Staged{}, h.suggestTag(req.Tag, err)
 	}
-	return withVersionFallback(req, func(req Request) (Staged, error) {
+	s, err := withVersionFallback(req, func(req Request) (Staged, error) {
 		return h.install(ctx, req, report(progress).throttled())
 	})
+	return s, h.suggestTag(req.Tag, err)
+}
+
+// suggestTag adds to the hint for a missing version if its tag may just lack the "v" of nodeos' releases.
+func (h *Home) suggestTag(tag string, err error) error {
+	missing, isProblem := errors.AsType[*Problem](err)
+	startsWithDigit := tag[0] >= '0' && tag[0] <= '9'
+	if !isProblem || !errors.Is(err, ErrMissing) || !startsWithDigit {
+		return err
+	}
+	suggestion := *missing
+	suggestion.Hint = "did you mean v" + tag + "?"
+	if _, err := os.Lstat(h.folder("v" + tag)); err != nil {
+		suggestion.Hint += " If not: " + missing.Hint
+	}
+	return &suggestion
 }
 
 // checkInstalled is Stage for a version that is already installed.

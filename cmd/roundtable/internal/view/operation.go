@@ -182,7 +182,7 @@ func Failure(o wire.Operation, consequence string) error {
 	if o.WayBack != "" {
 		hint = "to roll back the upgraded nodes: " + o.WayBack
 	}
-	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, reasonWithEllipsis(o), consequence)
+	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, wholeReason(o), consequence)
 	if states := memberStates(o); states != "" {
 		message += "\n" + states
 	}
@@ -210,6 +210,26 @@ func failedStep(o wire.Operation) string {
 
 // A reason of truncatedReasonLen bytes or more may have been truncated by the state machine.
 const truncatedReasonLen = 397
+
+// wholeReason returns an operation's reason. If that was truncated, it returns the members' own faults instead, one
+// per line.
+func wholeReason(o wire.Operation) string {
+	if len(o.Reason) < truncatedReasonLen {
+		return o.Reason
+	}
+	var faults []string
+	for _, s := range o.Steps {
+		for _, p := range s.Parts {
+			if p.Fault != "" && s.Name != fsm.StepTrigger {
+				faults = append(faults, p.Member+": "+p.Fault)
+			}
+		}
+	}
+	if len(faults) < 2 { // a single fault is no longer than the reason
+		return reasonWithEllipsis(o)
+	}
+	return strings.Join(faults, "\n")
+}
 
 // reasonWithEllipsis returns an operation's reason, with an ellipsis if it was truncated.
 func reasonWithEllipsis(o wire.Operation) string {
