@@ -1,15 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
@@ -68,7 +72,8 @@ the drill.
 			if len(args) == 1 && args[0] == "all" {
 				args = drill.ScenariosFor(p.Sandbox.Nodeos)
 			}
-			if err := checkDrill(args, p); err != nil {
+			if err := cmp.Or(checkDrill(args, p),
+				checkReportFile("--json", file, p.Sandbox.Dir), checkReportFile("--html", page, p.Sandbox.Dir)); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("seed") {
@@ -199,6 +204,36 @@ func checkDrill(names []string, p drill.Plan) error {
 		return exit.Usagef("omit --baselines", "the baselines support neither full blocks nor witnesses")
 	}
 	return nil
+}
+
+// checkReportFile fails if a report could not be written to file, so that no drill runs in vain. It leaves the file as
+// it is. A file in a drill's --dir is accepted although that folder does not exist yet.
+func checkReportFile(flag, file, dir string) error {
+	if file == "" {
+		return nil
+	}
+	info, err := os.Stat(file)
+	switch {
+	case err == nil && info.IsDir():
+		err = errors.New("it is a folder")
+	case err == nil:
+		err = unix.Access(file, unix.W_OK)
+	case errors.Is(err, fs.ErrNotExist):
+		err = unix.Access(filepath.Dir(file), unix.W_OK)
+		if errors.Is(err, fs.ErrNotExist) && willBeCreated(filepath.Dir(file), dir) {
+			return nil
+		}
+	}
+	if err != nil {
+		return exit.Usagef("name a file in a folder that exists and is writable", "%s: cannot write %s: %v", flag, file, err)
+	}
+	return nil
+}
+
+// willBeCreated reports whether creating dir, which may be "", also creates folder.
+func willBeCreated(folder, dir string) bool {
+	below, err := filepath.Rel(folder, dir)
+	return dir != "" && err == nil && filepath.IsLocal(below)
 }
 
 // writeReport writes a report to file, unless file is "".

@@ -48,3 +48,26 @@ func TestDrillExitCodes(t *testing.T) {
 		}
 	}
 }
+
+func TestADrillChecksItsReportFilesBeforeItRuns(t *testing.T) {
+	dir := t.TempDir()
+	earlier := writeFile(t, filepath.Join(dir, "earlier.json"), "[]")
+	missing := filepath.Join(dir, "missing", "report")
+	for _, args := range [][]string{
+		{"handoff", "--json", missing},
+		{"handoff", "--json", earlier, "--html", dir},
+		{"soak", "--json", missing},
+		{"compose", "--json", missing},
+	} {
+		code, _, errs := command(append([]string{"drill"}, args...)...)
+		if code != exit.Usage || !strings.Contains(errs, "cannot write") {
+			t.Errorf("%q: got exit code %d and %q, want a usage error", args, code, errs)
+		}
+	}
+	if got := readFile(t, earlier); got != "[]" {
+		t.Errorf("got the earlier report %q, want it unchanged", got)
+	}
+	if err := checkReportFile("--json", missing, filepath.Dir(missing)); err != nil {
+		t.Errorf("a report in the drill's own folder: %v", err)
+	}
+}

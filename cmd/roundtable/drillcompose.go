@@ -29,6 +29,9 @@ kill and the disconnect missed at most 2 each.
 ` + stallHelp,
 		Args: cobra.NoArgs, Example: "roundtable drill compose --json compose.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkReportFile("--json", file, o.Dir); err != nil {
+				return err
+			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			r, err := drill.RunCompose(ctx, o, cmd.OutOrStdout())

@@ -33,6 +33,9 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 			if p.Length < 10*time.Second || p.Every < time.Second {
 				return exit.Usagef("at least --for 10s and --every 1s", "--for %s or --every %s is too short", p.Length, p.Every)
 			}
+			if err := checkReportFile("--json", file, p.Sandbox.Dir); err != nil {
+				return err
+			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			keep := p.Sandbox.Dir != ""

@@ -125,9 +125,8 @@ role.`,
 		id := args[0]
 		o, _ := cl.Overview(cmd.Context()) // the removal itself reports an unreachable cluster
 		known := len(o.Members) == 0 || slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
-		if !known && !con.yes && term.Columns(con.stdin) == 0 {
-			return exit.Usagef("see: roundtable members; to remove it from the raft group anyway, add --yes",
-				"%.64q is not a member of %s", id, view.OrDash(o.Cluster))
+		if !known && !con.yes && !inRaftGroup(cmd.Context(), cl, id) {
+			return exit.Usagef("see: roundtable members", "%.64q is not a member of %s", id, view.OrDash(o.Cluster))
 		}
 		warnAboutRemoval(con, o, id)
 		if err := con.confirm("remove "+id, func() (string, error) { return removalPrompt(cmd.Context(), cl, id) }); err != nil {
@@ -142,6 +141,12 @@ role.`,
 			return suffrageMismatch(ctx, cl, id, "")
 		})
 	}), shortWaitTimeout))
+}
+
+// inRaftGroup reports whether raft lists an id. An interrupted join or removal leaves it there without a record.
+func inRaftGroup(ctx context.Context, cl *client.Client, id string) bool {
+	s, _ := cl.Raft(ctx) // --yes skips this check
+	return slices.ContainsFunc(s.Peers, func(p wire.RaftPeer) bool { return p.ID == id })
 }
 
 // warnAboutRemoval warns about what the cluster would lose by removing a member. It omits risks to the majority and the
@@ -164,7 +169,7 @@ func removalPrompt(ctx context.Context, cl *client.Client, id string) (string, e
 	}
 	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
 	if i < 0 {
-		return fmt.Sprintf("%s is not a member of %s. Remove it anyway?", id, view.OrDash(o.Cluster)), nil
+		return fmt.Sprintf("%s is not a member of %s, but is still in its raft group. Remove it?", id, view.OrDash(o.Cluster)), nil
 	}
 	state := "is not alive"
 	if o.Members[i].Alive {

@@ -97,7 +97,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	if o.dryRun && len(lost) == 0 {
 		return nil
 	}
-	if len(lost) > 0 && r.Done(lost) {
+	if len(lost) > 0 && r.Done(lost) && wereRemoved(r.Found().State, lost) {
 		con.out.Line("")
 		con.out.Line("%s is already running without %s: there is nothing to do.", self, strings.Join(lost, ", "))
 		return nil
@@ -139,6 +139,17 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	printRecoverySteps(con, self, conf.GossipAddr(), r, lost)
 	printUncertainJobs(con, before, r.Found().State)
 	return nil
+}
+
+// wereRemoved reports whether each id is known as a former member, and so is no typo.
+func wereRemoved(s *fsm.State, ids []string) bool {
+	former := slices.Concat(slices.Collect(maps.Keys(s.Lost)), slices.Collect(maps.Keys(s.Banned)))
+	for _, e := range s.History {
+		if e.Kind == "cluster.recovered" {
+			former = append(former, strings.Split(e.Details().Lost, ", ")...)
+		}
+	}
+	return !slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(former, id) })
 }
 
 // printUncertainJobs lists the jobs whose actions the lost members may have sent.

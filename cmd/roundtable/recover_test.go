@@ -188,6 +188,23 @@ func TestRecoverAsksForATakeoverOnlyOutsideTheSchedule(t *testing.T) {
 }
 
 // TestRecoverRejectsASlowClock: a clock that is behind the log is rejected, because it would put the fence too early.
+func TestASecondRecoveryRefusesAMistypedMember(t *testing.T) {
+	home := survivorHome(t)
+	for _, c := range []struct {
+		lost, want string
+		ok         bool
+	}{
+		{"m2,m3", "Recovered", true},
+		{"m2,n3", "no such member", false},
+		{"m3", "nothing to do", true},
+	} {
+		code, shown := runRecover("", time.Now, synced, "--home", home, "--lost", c.lost, "--confirm-off", c.lost)
+		if (code == exit.OK) != c.ok || !strings.Contains(shown, c.want) {
+			t.Errorf("--lost %s: got exit code %d and %q, want %q", c.lost, code, shown, c.want)
+		}
+	}
+}
+
 func TestRecoverRejectsASlowClock(t *testing.T) {
 	home := survivorHome(t)
 	late := func() time.Time { return time.Now().Add(-90 * time.Minute) }

@@ -205,3 +205,15 @@ func TestPrompts(t *testing.T) {
 		}
 	}
 }
+
+func TestRemoveAsksOnlyAboutAnIDThatTheClusterKnows(t *testing.T) {
+	f := newFakeAPI(t)
+	f.on("GET /cluster", wire.Overview{Cluster: "demo", Members: []wire.Member{{ID: "m1"}}})
+	f.on("GET /cluster/raft", wire.RaftStatus{Peers: []wire.RaftPeer{{ID: "m1"}, {ID: "m4"}}})
+	for id, want := range map[string]string{"n1": `"n1" is not a member of demo`, "m4": "still in its raft group. Remove it?"} {
+		_, shown := newTerminal(t, 24, 200).typed(t, "n\n").run(nil, "members", "remove", id, "--server", f.URL)
+		if !strings.Contains(shown, want) || strings.Contains(shown, "[y/N]") != (id == "m4") {
+			t.Errorf("%s: got %q, want %q", id, shown, want)
+		}
+	}
+}
