@@ -2,11 +2,15 @@ package fsm
 
 // PutBackup adds a backup that a running operation found in its repository: a scan adds it as done, and a sweep
 // (garbage collection) adds an unknown backup as expired. Thus a backup is never deleted before the state lists it as
-// failed or expired. A backup that is or was in the catalogue stays unchanged. Since version 4.
+// failed or expired. A backup that is or was in the catalogue stays unchanged, unless From is set. Since version 4.
 type PutBackup struct {
 	Operation   uint64 `json:"operation"`   // the running scan or sweep
 	Incarnation string `json:"incarnation"` // current incarnation of the member that runs it
 	Backup      Backup `json:"backup"`      // State and Expires are ignored; a sweep uses only the id
+
+	// From is the repository in which the catalogue lists a backup that a scan has found under another name. The entry
+	// moves to the scanned repository. Since version 12.
+	From string `json:"from,omitempty"`
 }
 
 // SetBackup changes a backup's operator-controlled settings. Nil fields are left unchanged. Since version 4.
@@ -63,6 +67,10 @@ func (c PutBackup) apply(s *State, e Entry) error {
 	case b.Repository != o.Task.Repository:
 		return ErrBackup.with("%q is in repository %q, but operation %d works on %q",
 			clip(b.ID), clip(b.Repository), o.ID, o.Task.Repository)
+	case c.From != "" && step.Name != StepScan:
+		return ErrStep.with("operation %d is not scanning a repository", c.Operation)
+	case c.From != "":
+		return s.moveBackup(e, b, c.From)
 	case known:
 		return nil
 	case !isValidBackupID(b.ID):

@@ -200,6 +200,19 @@ func TestFreeze(t *testing.T) {
 	start(withP2P("p", "p:9876", EntryVersion))
 	start(withP2P("p", "p:9877", EntryVersion))
 	start(RemoveMember{ID: "p", Ban: true})
+	start(StartOperation{Name: KindUpgrade, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
+		Members: []string{"s"}, Limit: 60_000, Upgrade: &Upgrade{Tag: "v2.0.0"},
+	}}, "stage s", "ok s", "switch s", "ok s", "done")
+	start(PutHome{"s", Runs{Tag: "v3.0.0", Config: "c1", Replaces: "v2.0.0"}})
+	for _, scan := range []struct{ repository, from string }{{"former", ""}, {"renamed", "former"}} {
+		start(StartOperation{Name: KindScan, Deadline: int64(w.live.Index+9) * 1000, Task: &Task{
+			Repository: scan.repository, Limit: 60_000,
+		}}, "scan s")
+		found := Backup{ID: "moved", Copies: CopiesSnapshot, Repository: scan.repository, Of: stored(), Created: 500}
+		found.Of.ChainID = w.live.Cluster.ChainID
+		start(PutBackup{Operation: newest(t, w.live).ID, Incarnation: signer.Incarnation, Backup: found, From: scan.from},
+			"ok s", "done")
+	}
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -24,6 +24,10 @@ type Runs struct {
 	Auto   bool   `json:"auto,omitempty"`   // roll Offers out automatically
 
 	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
+
+	// Replaces is the version from which an operator has switched to Tag by hand. If that is the desired version, Tag
+	// takes its place. The state does not store it. Since version 12.
+	Replaces string `json:"replaces,omitempty"`
 }
 
 // PutHome reports the version and configuration of a member's node. Since version 3.
@@ -33,6 +37,8 @@ type PutHome struct {
 }
 
 func (PutHome) Kind() string { return "home.put" }
+
+func (c PutHome) minVersion() uint32 { return versionIf(12, c.Runs.Replaces != "") }
 
 func (c PutHome) apply(s *State, _ Entry) error {
 	if m, ok := s.Members[c.Member]; !ok || !m.HasNode() {
@@ -45,6 +51,10 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	}
 	h := s.Homes[c.Member]
 	h.Runs = c.Runs
+	h.Runs.Replaces = ""
+	if h.Tag != "" && h.Tag == c.Runs.Replaces && c.Runs.Tag != "" {
+		h.Tag = c.Runs.Tag
+	}
 	s.Homes = withKey(s.Homes, c.Member, h)
 	s.confirmOverlay()
 	return nil

@@ -270,7 +270,9 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 	}
 	turn, turns := e.Command.(TurnOperation)
 	_, removes := e.Command.(RemoveMember)
-	if wanted(before) != wanted(after) && !ends && !turns && !removes {
+	report, _ := e.Command.(PutHome)
+	byHand := report.Runs.Replaces != "" && report.Runs.Replaces == before.Homes[report.Member].Tag
+	if wanted(before) != wanted(after) && !ends && !turns && !removes && !byHand {
 		t.Fatalf("%s changed what members are to run: %s, was %s", e.Command.Kind(), wanted(after), wanted(before))
 	}
 	if turns && result.Err == nil && result.Index == e.Index && stepStopsNodes(turn.Step) && turn.Step != StepFork {
