@@ -352,7 +352,7 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 		case !t.Unknown:
 			return FateUnknown
 		}
-		err := c.addToCatalogue(ctx, j, fsm.Backup{ID: id, Repository: t.Repository})
+		err := c.addToCatalogue(ctx, j, fsm.PutBackup{Backup: fsm.Backup{ID: id, Repository: t.Repository}})
 		if err == nil {
 			view, _ := c.cluster.View()
 			if gone, _ := view.Condemned(t.Repository, id); gone {
@@ -395,12 +395,12 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	s, _ := c.cluster.View()
 	cataloged, pinned, refusals := 0, 0, []string{}
 	var unknown []fsm.Backup
-	otherNames := map[string]int{} // how many of the backups the catalogue lists in each other repository
-	var newer []int                // for each known backup, how many unknown ones came before it
+	var elsewhere []fsm.Backup // the catalogue lists them in another repository
+	var newer []int            // for each known backup, how many unknown ones came before it
 	summary, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
 		b.Repository = t.Repository
-		if listed := s.Backups[b.ID]; listed.State == fsm.BackupDone && listed.Repository != t.Repository {
-			otherNames[listed.Repository]++
+		if isListedElsewhere(s, b) {
+			elsewhere = append(elsewhere, b)
 		}
 		switch condemned, known := s.Condemned(b.Repository, b.ID); {
 		case !known:
@@ -413,6 +413,10 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		}
 		return nil
 	}, j.report)
+	var moves string
+	if err == nil {
+		moves, err = c.moveFound(ctx, j, elsewhere)
+	}
 	seen := 0
 	for err == nil && seen < len(unknown) {
 		s, _ = c.cluster.View()
@@ -427,7 +431,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		for i, b := range batch {
 			why := refused[i]
 			if why == nil {
-				why = c.addToCatalogue(ctx, j, b)
+				why = c.addToCatalogue(ctx, j, fsm.PutBackup{Backup: b})
 			}
 			switch {
 			case errors.Is(why, fsm.ErrBackup), errors.Is(why, ErrUnproved):
@@ -453,10 +457,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	case left > 0:
 		summary += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
 	}
-	for _, name := range slices.Sorted(maps.Keys(otherNames)) {
-		summary += fmt.Sprintf("; %d stay listed in repository %q: to restore them from here, give this URL that name",
-			otherNames[name], name)
-	}
+	summary += moves
 	if pinned > 0 {
 		summary += fmt.Sprintf("; %d added and pinned: unpin those that you do not need (roundtable backup unpin)", pinned)
 	}
@@ -511,9 +512,11 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	return refused, nil
 }
 
-func (c *taskMember) addToCatalogue(ctx context.Context, j *stepRun, b fsm.Backup) error {
+func (c *taskMember) addToCatalogue(ctx context.Context, j *stepRun, put fsm.PutBackup) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	_, err := c.cluster.Propose(ctx, fsm.PutBackup{Operation: j.op, Incarnation: c.incarnation, Backup: b}, "")
+	put.Operation = j.op
+	put.Incarnation = c.incarnation
+	_, err := c.cluster.Propose(ctx, put, "")
 	return err
 }

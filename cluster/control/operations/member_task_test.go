@@ -357,20 +357,66 @@ func TestAScanCountsWhatIsNew(t *testing.T) {
 	})
 }
 
-func TestAScanNamesTheRepositoryThatListsItsBackups(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := fsm.Backup{ID: "nightly", Copies: fsm.CopiesData, Of: someStored, Created: 1}
-		a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(a *memberFixture, v *fakeVault) {
-			v.scans = []fsm.Backup{b}
-			b.Repository = "former"
-			b.State = fsm.BackupDone
-			a.group.Set(func(s *fsm.State) { s.Backups[b.ID] = b })
-		})
-		advanceTime(3 * time.Second)
-		if got, want := a.last().Text, `1 stay listed in repository "former"`; !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q in it", got, want)
+func TestAScanTakesOverTheBackupsOfAFormerRepository(t *testing.T) {
+	listed := func(change func(*fsm.Backup)) func(*fsm.State, *fakeVault) {
+		return func(s *fsm.State, _ *fakeVault) {
+			b := s.Backups["nightly"]
+			change(&b)
+			s.Backups["nightly"] = b
 		}
-	})
+	}
+	for name, tc := range map[string]struct {
+		change     func(*fsm.State, *fakeVault)
+		repository string // afterwards
+		text       string
+	}{
+		"it was renamed": {func(*fsm.State, *fakeVault) {}, "main", `1 taken over from repository "former"`},
+		"it is damaged":  {listed(func(b *fsm.Backup) { b.State = fsm.BackupDamaged }), "main", "1 taken over"},
+		"it has expired": {listed(func(b *fsm.Backup) { b.State = fsm.BackupExpired }), "former", ""},
+		"another backup has its ID": {
+			listed(func(b *fsm.Backup) { b.Of.Manifest = strings.Repeat("7", 64) }), "former", "nightly stays there",
+		},
+		"the copy is unusable": {
+			func(_ *fsm.State, v *fakeVault) { v.unproved = map[string]bool{"nightly": true} }, "former", "nightly stays there",
+		},
+		"both are configured": {
+			func(_ *fsm.State, v *fakeVault) { v.names = []string{"former", "main"} }, "former", `1 stay listed in repository "former"`,
+		},
+		"a member is too old": {func(s *fsm.State, _ *fakeVault) {
+			old := s.Members["c"]
+			old.EntryVersion = 11
+			s.Members["c"] = old
+		}, "former", "cluster-version finalize"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := fsm.Backup{ID: "nightly", Copies: fsm.CopiesData, Of: someStored, Created: 1}
+				a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(a *memberFixture, v *fakeVault) {
+					v.scans = []fsm.Backup{b}
+					b.Repository = "former"
+					b.State = fsm.BackupDone
+					b.Expires = 9000
+					b.Verified = 5
+					a.group.Set(func(s *fsm.State) {
+						s.Backups[b.ID] = b
+						tc.change(s, v)
+					})
+				})
+				advanceTime(3 * time.Second)
+				if got := a.last(); got.Fault != "" || !strings.Contains(got.Text, tc.text) {
+					t.Errorf("got %+v, want %q in it", got, tc.text)
+				}
+				s, _ := a.group.View()
+				got := s.Backups[b.ID]
+				if got.Repository != tc.repository || got.Expires != b.Expires {
+					t.Errorf("got %+v, want it in %q with its expiry time", got, tc.repository)
+				}
+				if moved := got.Repository == "main"; moved != (got.Verified == 0) {
+					t.Errorf("got %+v, want a verification only in the former repository", got)
+				}
+			})
+		})
+	}
 }
 
 // TestAScanOfMoreThanFit: of more backups than the catalogue holds the newest are taken, and new ones can still be made; another scan changes
