@@ -214,6 +214,9 @@ type configIndex struct {
 	Worked  string `json:"worked,omitempty"`  // hash of the last one that the node came up with
 	Version string `json:"version,omitempty"` // tag of the previous version
 	Started string `json:"started,omitempty"` // tag of the version at the last start
+	// Linked is the tag that `current` had when a manager last saw it, unless an operator has since replaced the version
+	// that the cluster asks for; "" during a switch.
+	Linked string `json:"linked,omitempty"`
 
 	// Folders are the node's folders of data at its last start. Those in the home are relative to it.
 	Folders nodedirs.Stores `json:"folders,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -131,12 +132,16 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	u.configMapAnswered = make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
+	_, linkErr := os.Lstat(filepath.Join(c.Manager.Home, currentLink)) // before layOut recreates it
 	var err error
 	if u.versions, err = layOut(c.Manager.Home, u.reserved); err != nil {
 		return nil, err
 	}
 	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsFolder)); err != nil {
 		return nil, err
+	}
+	if linkErr != nil {
+		u.forgetLink()
 	}
 	if u.votes, err = openVotes(c.Manager.Home); err != nil {
 		return nil, err
@@ -303,6 +308,7 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	v, _ := u.versions.Current() // returns the tag even if the version is broken
 	up := u.Config().Upgrade
 	next.Tag, next.Limit, next.Auto = v.Tag, up.StepTimeout.D(), up.Rollout == config.RolloutAuto
+	next.Replaces = u.replacedByHand(v.Tag)
 	if next.Config == "" {
 		next.Config = u.configs.Adopted
 	}
@@ -404,7 +410,11 @@ func (u *Updater) switchTo(v version, conf configuration) error {
 	}
 	u.step("keep the configuration")
 	if now, err := u.versions.Current(); err != nil || now.Tag != v.Tag {
-		if err := u.configs.update(func(k *configIndex) { k.Version = cmp.Or(now.Tag, k.Version) }); err != nil {
+		err := u.configs.update(func(k *configIndex) {
+			k.Version = cmp.Or(now.Tag, k.Version)
+			k.Linked = ""
+		})
+		if err != nil {
 			return err
 		}
 		u.step("note the version before")

@@ -137,6 +137,9 @@ func (u *Updater) follow(s *fsm.State) bool {
 	before, me := u.configs.configIndex, u.Config().Manager.ID
 	err := u.configs.update(func(k *configIndex) {
 		k.Overlay, k.Overlaid, k.Unproven, k.Refused, k.Others = s.Cluster.Overlay, s.Cluster.Overlaid, s.Cluster.Proven != nil, s.Homes[me].Refused, othersKeys(s, me)
+		if k.Linked == "" || k.Linked != s.Homes[me].Tag { // otherwise it is what a switch by hand replaces
+			k.Linked = u.View().Tag
+		}
 	})
 	if err != nil {
 		u.Log.Warn("cannot save the cluster's record of this node's configuration", logkey.Err, err)

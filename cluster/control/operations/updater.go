@@ -54,6 +54,8 @@ type UpdaterView struct {
 	Overlaid uint64        // revision (Cluster.Overlaid) of the cluster-wide settings that Offers includes
 	Auto     bool          // pending configurations are rolled out automatically
 	Limit    time.Duration // timeout to restart and pass the health check; a request may override it
+
+	Replaces string // the version from which an operator has switched `current` by hand; "" if none
 }
 
 // updaterReporter reports the local node's version and its current and pending configurations.
@@ -63,11 +65,18 @@ func (*updaterReporter) Name() string { return "home" }
 
 // Reconcile proposes the report if it has changed.
 func (c *updaterReporter) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	runs := reportFor(c.updater.View())
-	if s.Homes[c.id].Runs == runs || s.Members[c.id].Incarnation != c.incarnation {
+	view, home := c.updater.View(), s.Homes[c.id]
+	report := fsm.PutHome{Member: c.id, Runs: reportFor(view)}
+	if view.Replaces == home.Tag && view.Runs != "" && view.Runs == view.Tag {
+		report.Runs.Replaces = view.Replaces // or the leader would undo the switch
+	}
+	if s.Understood(report) != nil {
+		report.Runs.Replaces = ""
+	}
+	if home.Runs == report.Runs || s.Members[c.id].Incarnation != c.incarnation {
 		return 0, nil
 	}
-	return 0, control.Propose(ctx, c.cluster, fsm.PutHome{Member: c.id, Runs: runs}, "")
+	return 0, control.Propose(ctx, c.cluster, report, "")
 }
 
 func reportFor(v UpdaterView) fsm.Runs {
