@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -192,4 +193,28 @@ func (b *sandbox) pids() string {
 		list = append(list, fmt.Sprint(m.PID()))
 	}
 	return strings.Join(list, " ")
+}
+
+// TestANewNameIsCertifiedAtTheStart: a member without the CA key needs a new certificate before it has read its raft log.
+// A failed attempt would raise an alert, and be repeated only after a minute.
+func TestANewNameIsCertifiedAtTheStart(t *testing.T) {
+	t.Parallel()
+	const name = "bp3.example.org"
+	b := start(t, drill.Options{Secure: true})
+	m := b.Other(b.Members[0].ID, b.View().Holder())
+	b.Stop(m)
+	box.EditConfig(t, m, map[string]string{`\z`: fmt.Sprintf("\n[tls]\nhosts = [%q]\n", name)})
+	b.startMember(m)
+	b.awaitCertificateFor(m, name)
+}
+
+func (b *sandbox) awaitCertificateFor(m *drill.Member, name string) {
+	b.T.Helper()
+	b.Eventually(30*time.Second, "a certificate for "+name, func(context.Context) error {
+		info, _, err := security.Inspect(m.Files(), m.ID, time.Now())
+		if !slices.Contains(info.Hosts, name) {
+			return errors.Join(err, fmt.Errorf("it is for %v", info.Hosts))
+		}
+		return nil
+	})
 }
