@@ -33,7 +33,7 @@ func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 		switch {
 		case o.ID == p.op.ID:
 		case o.Outcome == fsm.Running && o.Disruptive():
-			return p.waitUntil(deadline, fmt.Sprintf("%s %d must finish first", o.Kind, o.ID))
+			return p.waitUntil(deadline+busyTimeout.Milliseconds(), fmt.Sprintf("%s %d must finish first", o.Kind, o.ID))
 		case o.Handoff != nil && o.Parent == 0 && o.Actor == "" && o.ID > p.op.ID && o.Started >= p.step.Since:
 			tried = append(tried, o.Handoff.To)
 		}

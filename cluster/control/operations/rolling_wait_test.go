@@ -133,6 +133,12 @@ func TestAnUpgradeThatHasWaited(t *testing.T) {
 		w.op.Steps[0] = fsm.Step{Name: fsm.StepStage, Parts: []fsm.Part{{Member: "gone"}}}
 	}
 	emptied := func(w *operationFixture) { w.op.Roll.Members = nil }
+	staging := func() *operationFixture { // only the holder's snapshot is missing
+		w := forkAt(fsm.StepStage, 9000, "a", "b", "c").ended("b", "").ended("c", "")
+		w.now().Parts[0].Cause = fsm.CauseHoldsLease
+		w.op.Deadline += stageTimeout.Milliseconds()
+		return w
+	}
 	last := func() *operationFixture {
 		return atBlock(fsm.StepSwitch, "a").ended("a", "").done("b", "a").holder("b")
 	}
@@ -153,6 +159,9 @@ func TestAnUpgradeThatHasWaited(t *testing.T) {
 		},
 		"lets no stopped node hold up the staging": {
 			forkAt(fsm.StepStage, 9000, "a", "b", "c").later(silenceLimit).down("c"), "give up c: its node is not running",
+		},
+		"waits for other work before the holder's snapshot": {
+			staging().beside(fsm.KindRestart, fsm.StepRestart).later(10 * time.Minute), "wait: restart 40 must finish first",
 		},
 		"ends a wait that no member ends": {forkAt(fsm.StepTrigger, 500, "a", "b", "c"), "give up a"},
 	} {
