@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -61,41 +60,19 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	return true
 }
 
-// lockPollInterval is how often guardKeys checks whether an operation has released the node.
-const lockPollInterval = 100 * time.Millisecond
-
-// guardKeys stops a node that must not vote with its key, until ctx ends. It has its own goroutine, and does not wait
-// for Node.Changing, because the node votes meanwhile. Only the order to start again waits for that lock. Prepare then
-// holds the node back, and reports why, until the problem is resolved.
+// guardKeys stops a node that must not vote with its key, until ctx ends. It has its own goroutine, because the node
+// votes for as long as the stop waits.
 func (u *Updater) guardKeys(ctx context.Context) {
-	var startDue <-chan time.Time // nil unless the node is waiting for that order
 	for {
-		mustStart := false
 		select {
 		case <-ctx.Done():
 			return
 		case <-u.keyConflict:
-			mustStart = u.stopForKey(ctx)
+			u.stopForKey(ctx)
 		case <-u.noVoteRecord:
-			mustStart = u.stopUnrecorded(ctx)
-		case <-startDue:
-			startDue = nil
-			mustStart = true
-		}
-		if mustStart && !u.orderStartIfFree() {
-			startDue = time.After(lockPollInterval)
+			u.stopUnrecorded(ctx)
 		}
 	}
-}
-
-// orderStartIfFree asks the node to start unless an operation is changing it, and reports whether it did.
-func (u *Updater) orderStartIfFree() bool {
-	if !u.Node.Changing.TryLock() {
-		return false
-	}
-	defer u.Node.Changing.Unlock()
-	u.Node.OrderStart()
-	return true
 }
 
 // keyProblem returns why the node must not vote with the keys of its last start: another member also has one of them,
@@ -113,35 +90,25 @@ func (u *Updater) keyProblem() error {
 	return nil
 }
 
-// stopForKey stops the node if it has a keyProblem, and waits for its exit. It reports whether it asked for a stop.
-func (u *Updater) stopForKey(ctx context.Context) (asked bool) {
-	for ctx.Err() == nil {
-		problem := u.keyProblem()
-		if problem == nil {
-			break
-		}
-		asked = true
-		err := u.Node.Supervisor.Stop(ctx)
-		if errors.Is(err, node.ErrOvertaken) { // by an operation's start, which leaves a running node alone
-			continue
-		}
-		if err != nil {
-			u.Log.Warn("the node was not stopped", logkey.Err, err)
-		} else {
-			u.Log.Error("the node is stopped", logkey.Reason, reason(problem))
-		}
-		break
+// stopForKey ends the node's run if it has a keyProblem, and waits for that. Until the problem is resolved, Prepare
+// refuses the next start and reports why. It needs no Node.Changing, since it starts no node that was told to stop.
+func (u *Updater) stopForKey(ctx context.Context) {
+	st, changed := u.Node.Supervisor.Watch()
+	isRunning := func(st node.Status) bool { return st.PID != 0 || st.State == node.StateStarting }
+	problem := u.keyProblem()
+	if problem == nil || !isRunning(st) {
+		return
 	}
-	return asked
-}
-
-// explainOvertaken replaces the error of a start that stopForKey has interrupted by the reason for that stop.
-func (u *Updater) explainOvertaken(err error) error {
-	if !errors.Is(err, node.ErrOvertaken) {
-		return err
+	for run := st.Starts; st.Starts == run && isRunning(st); st, changed = u.Node.Supervisor.Watch() {
+		if st.PID != 0 && u.keyProblem() == nil { // it was resolved before this process started
+			return
+		}
+		u.Node.Supervisor.Cycle() // again at each change, since it does nothing before there is a process
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
 	}
-	if problem := u.keyProblem(); problem != nil {
-		return fmt.Errorf("the node was stopped again: %w", problem)
-	}
-	return err
+	u.Log.Error("the node is stopped", logkey.Reason, reason(problem))
 }

@@ -29,12 +29,12 @@ func TestANodeWithoutItsRecordIsStoppedDuringAnOperation(t *testing.T) {
 	if err != nil && !strings.Contains(err.Error(), "was not found by nodeos") { // the stop may come after the start
 		t.Errorf("got %q, want the reason for the stop", err)
 	}
-	r.Until("it is stopped", func() bool { return r.Supervisor.Status().State == node.StateStopped })
+	r.Until("it is held back", func() bool {
+		st := r.Supervisor.Status()
+		return st.PID == 0 && strings.Contains(st.Reason, "was not found by nodeos")
+	})
 	r.Node.Changing.Unlock()
 
-	r.Until("it is held back", func() bool {
-		return strings.Contains(r.Supervisor.Status().Reason, "was not found by nodeos")
-	})
 	if _, err := r.home.ResetFinalizer(); err != nil {
 		t.Fatal(err)
 	}

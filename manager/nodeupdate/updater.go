@@ -371,7 +371,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, progress func(
 	}
 	progress(50, strings.TrimSpace("starting the node "+v.Tag))
 	if err := u.Node.Outlast(ctx, u.Node.StartNode(ctx), hostFaultTimeout); err != nil {
-		return u.blameCrash(u.explainOvertaken(err))
+		return u.blameCrash(err)
 	}
 	progress(100, "the node answers")
 	u.needsCleanup.Store(true)

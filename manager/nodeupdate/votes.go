@@ -277,17 +277,15 @@ func (u *Updater) Unrecorded() {
 	}
 }
 
-// stopUnrecorded stops a node that does not find its vote record although one exists. It reports whether it
-// asked for a stop.
-func (u *Updater) stopUnrecorded(ctx context.Context) bool {
+// stopUnrecorded stops a node that does not find its vote record although one exists.
+func (u *Updater) stopUnrecorded(ctx context.Context) {
 	known, err := u.votes.markNotFound(u.Finalizers())
 	if err != nil {
 		u.Log.Error("cannot record the node's votes", logkey.Err, err)
 	}
-	if !known {
-		return false
+	if known {
+		u.stopForKey(ctx)
 	}
-	return u.stopForKey(ctx)
 }
 
 // ResetFinalizer lets the node start although its vote record is lost, because the operator asserts that its keys
