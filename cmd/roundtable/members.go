@@ -125,7 +125,7 @@ role.`,
 		id := args[0]
 		o, _ := cl.Overview(cmd.Context()) // the removal itself reports an unreachable cluster
 		known := len(o.Members) == 0 || slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
-		if !known && !con.yes && !inRaftGroup(cmd.Context(), cl, id) {
+		if !known && !con.yes && !inRaftGroup(cmd.Context(), cl, id) && !wasRemoved(cmd.Context(), cl, id) {
 			return exit.Usagef("see: roundtable members", "%.64q is not a member of %s", id, view.OrDash(o.Cluster))
 		}
 		warnAboutRemoval(con, o, id)
@@ -149,6 +149,13 @@ func inRaftGroup(ctx context.Context, cl *client.Client, id string) bool {
 	return slices.ContainsFunc(s.Peers, func(p wire.RaftPeer) bool { return p.ID == id })
 }
 
+// wasRemoved reports whether the history has an id's removal. Operators repeat the line
+// "members remove ID && members add ID", for example after the invitation has expired.
+func wasRemoved(ctx context.Context, cl *client.Client, id string) bool {
+	events, _ := cl.History(ctx, 0) // --yes skips this check
+	return slices.ContainsFunc(events, func(e wire.Event) bool { return e.Kind == "member.removed" && e.Subject == id })
+}
+
 // warnAboutRemoval warns about what the cluster would lose by removing a member. It omits risks to the majority and the
 // holder, because the cluster itself guards against those.
 func warnAboutRemoval(con *console, o wire.Overview, id string) {
@@ -168,6 +175,10 @@ func removalPrompt(ctx context.Context, cl *client.Client, id string) (string, e
 		return "", err
 	}
 	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
+	if i < 0 && !inRaftGroup(ctx, cl, id) {
+		return fmt.Sprintf("%s was already removed from %s. Remove it again, and revoke any newer invitation?", id,
+			view.OrDash(o.Cluster)), nil
+	}
 	if i < 0 {
 		return fmt.Sprintf("%s is not a member of %s, but is still in its raft group. Remove it?", id, view.OrDash(o.Cluster)), nil
 	}
