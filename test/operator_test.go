@@ -174,7 +174,7 @@ func TestWitness(t *testing.T) {
 }
 
 // TestMaintenance enables the cluster's maintenance: a planned handoff works, a dead lease holder is not replaced and the reason is shown,
-// and it holds the lease again once it is back. Without maintenance another member takes over.
+// and it holds the lease again once it is back. After a clean stop, or without maintenance, another member takes over.
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{})
@@ -202,18 +202,12 @@ func TestMaintenance(t *testing.T) {
 	if got := b.View().Holder(); got != holder.ID {
 		t.Errorf("%s holds, not %s, which is back", got, holder.ID)
 	}
-	b.Stop(holder) // an orderly stop, and still no other member takes over
-	box.Eventually(t, 20*time.Second, "it gave the lease up", func(context.Context) error {
-		if o := b.overviewFrom(asked); !o.Lease.Released || o.Lease.Holder != holder.ID {
-			return fmt.Errorf("%+v", o.Lease)
-		}
-		return nil
-	})
+	b.Stop(holder) // a clean stop hands production over
+	b.taken(holder.ID, 30*time.Second)
 	b.startMember(holder)
 	b.AwaitHealthy()
-	if got := b.View().Holder(); got != holder.ID {
-		t.Errorf("%s holds, not %s, which was restarted", got, holder.ID)
-	}
+	holder = b.Get(b.View().Holder())
+	asked = b.Other(holder.ID)
 	box.Call(t, asked.APIClient().SetMaintenance, wire.MaintenanceRequest{On: new(false)})
 	box.Must(t, b.KillMember(t.Context(), holder))
 	b.taken(holder.ID, 30*time.Second)
