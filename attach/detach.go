@@ -4,46 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"roundtable/internal/feature/finalizerkey"
-	"roundtable/node/options"
 )
-
-// Back describes what Detach will do, one item per line, for the confirmation prompt. keep is Detach's argument.
-func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.detachSummary(keep), "\n- ") }
-
-func (r *Record) detachSummary(keep bool) []string {
-	old, untouched := r.Owner.String(), r.Owner.String()+" keeps its node."
-	if r.Owner.Stop != "" { // String would name the stop command
-		old, untouched = "The old node", "The old node is left as it is."
-	}
-	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
-	switch {
-	case r.Step == Preparing:
-		return []string{untouched, "The manager is stopped, and its home is renamed."}
-	case r.Relay && keep:
-		return []string{r.Member + " leaves the cluster.", old + " stays stopped."}
-	case r.Relay:
-		return []string{
-			leaves, starts, "Its ports are closed during the switch, which takes minutes with a large state.",
-			"Any public API that you added stops: point your proxy back at nodeos.",
-		}
-	case keep:
-		return []string{r.Member + " leaves the cluster, which continues to produce.", old + " stays stopped."}
-	case r.Others:
-		return []string{starts, "If the old node can sign, the cluster must yield production first."}
-	case r.Produced:
-		return []string{
-			"The cluster stops producing, after our window if we have one.", r.Member + " is stopped.",
-			old + " starts with its old configuration and produces.",
-			"No block is signed until nodeos has stopped and started, which takes minutes with a large state: " +
-				"each window that passes costs 12 slots.",
-		}
-	}
-	return []string{leaves, starts, "If the chain now requires its key and it is not paused, the cluster yields to it."}
-}
 
 // Detach restores the node's original setup, and returns the home's new path. If the old node does not work, production
 // returns to the cluster. If keep is true, the other members keep producing, and the old node stays stopped. Detach
@@ -52,74 +15,130 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	if err := s.System.validateRecord(ctx, r); err != nil {
 		return "", err
 	}
+	if r.Step == Detached && r.homeRenamed() {
+		return "", &Problem{r.Home + " is already detached", ""}
+	}
 	m := s.newMove(r, "detach")
+	m.keep = keep
+	defer m.releaseData()
+	if err := m.detach(ctx); err != nil {
+		return "", m.wrapFailure(ctx, err, "see: roundtable status; then repeat the command")
+	}
+	return r.Home, nil
+}
+
+// detach undoes the steps that the record shows to have run.
+func (m *move) detach(ctx context.Context) error {
+	r := m.r
 	old, err := m.oldNodesWithoutOrphans(ctx)
 	switch {
 	case err != nil:
-	case r.Step == Detached && r.homeRenamed():
-		return "", &Problem{r.Home + " is already detached", ""}
-	case r.Step == Detached, r.Step == Kept && keep:
+		return err
+	case r.Step == Detached, r.Step == Kept && m.keep:
 		m.oldWorking = true
-		home, err = m.cleanUp(ctx, r.Step)
-	case len(old) > 0 && r.Step == Preparing:
+		return m.undo(ctx, homeStep)
+	case r.Step == Preparing:
 		m.oldWorking = true
-		home, err = m.undoPreparation(ctx)
-	case keep && len(old) > 0:
-		err = &Problem{
-			"the old node is running, so it cannot stay stopped",
-			"omit --keep-production, or attach it again",
-		}
-	case keep:
-		home, err = m.keepProduction(ctx)
-	default:
-		home, err = m.detach(ctx, len(old) > 0)
+		return m.undoPreparation(context.WithoutCancel(ctx), len(old) > 0)
+	case m.keep && len(old) > 0:
+		return &Problem{"the old node is running, so it cannot stay stopped", "omit --keep-production, or attach it again"}
+	case m.keep:
+		return m.keepProduction(ctx)
 	}
-	if err != nil {
-		return "", m.wrapFailure(ctx, err, "see: roundtable status; then repeat the command")
-	}
-	return home, nil
+	return m.switchBack(ctx, len(old) > 0)
 }
 
-// undoPreparation undoes an attach that left the old node running, or was rolled back to it.
-func (m *move) undoPreparation(ctx context.Context) (string, error) {
-	ctx = context.WithoutCancel(ctx)
-	if state, _ := m.state(ctx); m.oldSigns && state.holder() != "" {
+// undoPreparation undoes an attach that never stopped the old node, or was rolled back to it. It does not start that
+// node: if it is down, somebody else has stopped it.
+func (m *move) undoPreparation(ctx context.Context, oldRunning bool) error {
+	state, _ := m.state(ctx)
+	if oldRunning && m.oldSigns && state.holder() != "" {
 		if err := m.yield(ctx, startTimeout); err != nil {
-			return "", err
+			return err
 		}
 	}
-	m.Say("the old node is running, and is left as it is")
+	if oldRunning {
+		m.Say("the old node is running, and is left as it is")
+	} else {
+		m.Say("the old node is not running, and is left as it is")
+		m.reserveData()
+	}
 	m.r.Peers = m.r.Peers || !m.r.Founded
-	return m.removeMember(ctx)
+	if !oldRunning && state.holder() == m.r.Member {
+		if err := m.handOverAndLeave(ctx, state); err != nil {
+			return err
+		}
+	}
+	return m.undo(ctx, preparationSteps...)
 }
 
-func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
+// switchBack undoes every step, and returns to the cluster if the old node does not work.
+func (m *move) switchBack(ctx context.Context, oldRunning bool) error {
 	r := m.r
-	state, err := m.ensureManager(ctx, !oldRunning)
-	if err == nil && !oldRunning {
-		err = m.prepareSwitchBack(ctx, state)
+	if r.Step != Attached { // an interrupted run may have left any of them undone
+		m.undone.add(switchSteps...)
 	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return "", err
+	if _, err := m.ensureManager(ctx, !oldRunning); err != nil {
+		return err
+	}
+	now, err := m.checkDetach(ctx)
+	if err == nil && !oldRunning && now.state.holder() != "" {
+		err = m.awaitGap(ctx, m.round)
+		if err == nil {
+			now, err = m.checkDetach(ctx)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return cmp.Or(err, ctx.Err())
+	case err != nil && m.endsOutage(now.state):
+		return m.fallBack(context.WithoutCancel(ctx), err)
+	case err != nil:
+		return err
 	}
 	ctx = context.WithoutCancel(ctx)
 	r.Produced = m.oldSigns
+	m.foundYielded = r.Step == Attached && now.state.yielded()
 	if !m.oldSigns {
-		r.Peers = r.Peers || state.Members != 1
-		if err := m.handOverAndLeave(ctx, state); err != nil {
-			return "", err
+		r.Peers = r.Peers || now.state.Members != 1
+		if err := m.handOverAndLeave(ctx, now.state); err != nil {
+			return err
 		}
 	}
-	if err := m.switchToOld(ctx); err != nil {
-		if !m.switchBegun || errors.Is(err, errNoYield) && (oldRunning || state.Members == 0) { // nothing to undo
-			return "", err
+	if err := m.undo(ctx, switchSteps...); err != nil {
+		neverYielded := errors.Is(err, errNoYield) && (oldRunning || now.state.Members == 0)
+		if !m.switchBegun || neverYielded {
+			return err
 		}
-		return "", m.fallBack(ctx, err)
+		return m.fallBack(ctx, err)
 	}
 	if err := r.write(Returned); err != nil {
-		return "", err
+		return err
 	}
-	return m.removeMember(ctx)
+	return m.undo(ctx, preparationSteps...)
+}
+
+// checkDetach runs the checks, unless the old node is running already: then only a yield can keep both from signing.
+func (m *move) checkDetach(ctx context.Context) (*survey, error) {
+	old, err := m.oldNodes()
+	if err != nil {
+		return &survey{}, err
+	}
+	if len(old) > 0 {
+		state, _ := m.state(ctx)
+		return &survey{state: state, old: old}, nil
+	}
+	now, refusal := m.check(ctx)
+	if refusal != nil && m.endsOutage(now.state) { // the cluster must not join a third node either
+		return now, cmp.Or(m.checkSigner(ctx, now), refusal)
+	}
+	return now, refusal
+}
+
+// endsOutage reports whether a refused detach should give production back to the cluster, because an interrupted run
+// has left neither side signing.
+func (m *move) endsOutage(state State) bool {
+	return m.oldSigns && m.r.Step != Attached && state.Members > 0 && state.holder() == "" && !m.thirdMaySign
 }
 
 // ensureManager starts the manager if necessary, since only it can report the cluster's state. If the manager does not
@@ -134,73 +153,41 @@ func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) 
 			return State{}, ctx.Err()
 		}
 	}
+	if withNode {
+		m.awaitNodeStart(ctx)
+	}
 	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTimeout), ctx.Err()
 }
 
-// prepareSwitchBack waits until it is time to start the old node, or returns why it must not start.
-func (m *move) prepareSwitchBack(ctx context.Context, state State) error {
-	refusal := m.checkSwitchBack(ctx, state)
-	if m.oldSigns {
-		known, err := m.checkOtherProducer(ctx, state)
-		if err != nil {
-			return err
-		} else if !known {
-			m.Say("production was yielded earlier, and this host cannot query the chain: make sure no other node produces for the account")
+// awaitNodeStart gives the member's node time to start, because the checks ask it about the chain.
+func (m *move) awaitNodeStart(ctx context.Context) {
+	// The error is ignored, because the checks report what they cannot tell.
+	_ = m.pollUntil(ctx, stuckTimeout, "this member's node", func(ctx context.Context) (string, error) {
+		state, err := m.state(ctx)
+		mayStart := state.Node == "starting" || state.Node == "backoff" || (state.Node == "stopped" && m.starts > 0)
+		if mayStart {
+			return "it is not running: " + state.Reason, nil
 		}
-	}
-	switch {
-	case refusal != nil && state.Members > 0 && state.holder() == "" && m.r.Step != Attached:
-		return m.fallBack(context.WithoutCancel(ctx), refusal) // after an interrupted run, neither side signs
-	case refusal != nil || state.holder() == "":
-		return refusal
-	}
-	return m.awaitGap(ctx, m.round)
+		return "", err
+	})
 }
 
-// checkSwitchBack decides whether the old node will sign, and refuses to switch back if that is certain to fail.
-func (m *move) checkSwitchBack(ctx context.Context, state State) error {
-	r := m.r
-	config, err := r.oldSettings()
-	if err != nil {
-		return err
-	}
-	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
-	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
-	match := compareKeys(schedules, accounts, keys)
-	// Earlier releases recorded every unpaused node as the producer. So if their record says that the old node was a
-	// standby, it is paused or has no key.
-	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
-	switch {
-	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
-		return r.missingKeyError(match)
-	case r.Produced, passive:
-	case scheduleErr != nil || state.Members == 0:
-		m.Say("cannot determine which key the chain requires: the old node will start paused")
-		r.Paused = true
-	case match.matches:
-		m.Say("the chain now requires the old node's key, and that node is not paused: it takes over production")
-		m.oldSigns = true
-	}
-	return m.checkOneTimeOptions(ctx)
-}
-
-func values(all []options.Setting, key string) (list []string) {
-	for _, s := range all {
-		if s.Key == key {
-			list = append(list, s.Value)
+// checkCanLeave refuses to stop the only producer for an old node that would not sign.
+func (m *move) checkCanLeave(state State) error {
+	if state.holder() == m.r.Member && state.Members == 1 {
+		return &Problem{
+			m.r.Member + " is the only member and is producing, and the old node would not sign",
+			"first give production to another node: roundtable yield",
 		}
 	}
-	return list
+	return nil
 }
 
 // handOverAndLeave takes the member out of a cluster that continues without it.
 func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 	r := m.r
-	if state.holder() == r.Member && state.Members == 1 {
-		return &Problem{
-			r.Member + " is the only member and is producing, and the old node would not sign",
-			"first give production to another node: roundtable yield",
-		}
+	if err := m.checkCanLeave(state); err != nil {
+		return err
 	}
 	if state.holder() == r.Member || state.Lease == nil && state.Members > 1 && m.oldSigns {
 		m.Say("another member takes over production")
@@ -252,43 +239,49 @@ func (m *move) awaitOtherMember(ctx context.Context) error {
 	})
 }
 
-// keepProduction removes the member from the cluster and leaves the old node stopped.
-func (m *move) keepProduction(ctx context.Context) (string, error) {
+// checkKeep refuses to leave production with members that do not have it.
+func (m *move) checkKeep(state State) error {
 	r := m.r
-	state, err := m.ensureManager(ctx, false)
 	switch {
-	case err != nil:
-		return "", err
 	case r.Others: // an interrupted run has removed the member
 	case state.Members == 0:
-		return "", &Problem{"the manager does not answer", "start it first, and check: roundtable status"}
+		return &Problem{"the manager does not answer", "start it first, and check: roundtable status"}
 	case r.Step == Attached && state.yielded():
-		m.Say("a node outside the cluster is producing, and will continue to")
+		m.note("a node outside the cluster is producing, and will continue to")
 	case state.Members == 1:
-		return "", &Problem{"there is no other member that could continue producing", "omit --keep-production"}
+		return &Problem{"there is no other member that could continue producing", "omit --keep-production"}
 	case r.Step != Attached && m.oldSigns && state.holder() == "" && state.Lease != nil:
-		return "", &Problem{
+		return &Problem{
 			"the cluster is not producing, so there is no production to keep", "run attach again to finish it first",
 		}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:
-		m.Say("no member holds the lease, and this command does not change that")
+		m.note("no member holds the lease, and this command does not change that")
+	}
+	return nil
+}
+
+// keepProduction removes the member from the cluster and leaves the old node stopped.
+func (m *move) keepProduction(ctx context.Context) error {
+	state, err := m.ensureManager(ctx, false)
+	if err != nil {
+		return err
+	}
+	if err := m.checkKeep(state); err != nil {
+		return err
 	}
 	ctx = context.WithoutCancel(ctx)
 	if len(state.APIs) > 0 {
-		r.APIs = state.APIs
+		m.r.APIs = state.APIs
 	}
 	if err := m.handOverAndLeave(ctx, state); err != nil {
-		return "", err
+		return err
 	}
-	if err := m.stopManager(ctx); err != nil {
-		return "", err
-	}
-	return m.cleanUp(ctx, Kept)
+	return m.undo(ctx, homeStep, ownNodeStep)
 }
 
-// removeMember removes the member once the old node is working and no fallback is needed. Only the member's own manager
-// may remove it, so the manager is restarted. Its node does not start, because the old node is using the data.
-func (m *move) removeMember(ctx context.Context) (string, error) {
+// removeMember removes the member once no fallback is needed. Only the member's own manager may remove it, so the
+// manager is restarted. Its node does not start, because the data is in use or reserved.
+func (m *move) removeMember(ctx context.Context) error {
 	r := m.r
 	state, stateErr := m.state(ctx)
 	if stateErr != nil && r.Peers && m.canStartManager() && !m.NoSigner {
@@ -306,31 +299,34 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 		m.Say("if %s is still a member, remove it from another host: roundtable members remove %s", r.Member, r.Member)
 	case state.Members > 1:
 		if err := m.leaveCluster(ctx); err != nil && state.Needed && state.holder() != "" {
-			return "", err
+			return err
 		} else if err != nil {
 			m.Say("%v", err)
 		}
 	}
 	if err := m.stopManager(ctx); err != nil {
-		return "", err
+		return err
 	}
-	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
-		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
+	if m.undone[oldNodeStep] {
+		if old, err := m.oldNodes(); err != nil || len(old) == 0 {
+			return errors.Join(errors.New("the old node has exited in the meantime"), err)
+		}
 	}
 	if !m.externalFinalizer { // do not advise displacing the finalizer key of another unmanaged node
 		m.warnAboutFinalizerKey()
 	}
-	return m.cleanUp(ctx, Detached)
+	return nil
 }
 
 // warnAboutFinalizerKey warns that the old node might not vote, because a stopping manager activates another member's
 // key.
 func (m *move) warnAboutFinalizerKey() {
 	config, _ := m.r.oldSettings()
-	for _, provider := range values(config, "signature-provider") {
-		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {
-			m.Say("another member may have the active finalizer key: before you stop that member, activate the old node's key:")
-			m.Say("  %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
-		}
+	if !m.r.Peers {
+		return
+	}
+	for _, key := range finalizerKeys(config) {
+		m.Say("another member may have the active finalizer key: before you stop that member, activate the old node's key:")
+		m.Say("  %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
 	}
 }

@@ -88,6 +88,8 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 	e.inSync = time.Since(p.info.HeadTime.Time) < round+maxHeadDelay
 	if finalizers, err := c.FinalizerInfo(ctx); err == nil {
 		e.savanna = finalizers.Active != nil
+	} else {
+		e.maybeSavanna = !noAPI(err)
 	}
 	if len(entries(e.schedules, e.accounts)) == 0 {
 		p.registered = registrations(ctx, c, e.accounts)
@@ -102,7 +104,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 
 // lastBlock looks for a block that one of the accounts produced at or after since.
 func lastBlock(
-	ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time,
+	ctx context.Context, c nodeAPI, head uint32, accounts []string, since time.Time,
 ) (node.BlockInfo, answer) {
 	const stride = chain.WindowSlots / 3 // samples every window that is at least a third full
 	for num := int64(head); num > 1; num -= stride {
@@ -119,7 +121,7 @@ func lastBlock(
 }
 
 // registrations returns the accounts' rows in the system contract's producers table, or nil if any is missing.
-func registrations(ctx context.Context, c *node.Client, accounts []string) (all []node.Producer) {
+func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer) {
 	for _, account := range accounts {
 		registered, found, err := c.Registration(ctx, account)
 		if err != nil || !found {

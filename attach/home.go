@@ -27,7 +27,7 @@ func (r *Record) makeHome() error {
 		return err
 	}
 	if earlier, err := ReadRecord(r.Home); err == nil {
-		r.Found, r.Peers, r.Launched = earlier.Found, earlier.Peers, earlier.Launched
+		r.Found, r.Peers = earlier.Found, earlier.Peers
 	} else {
 		entries, err := os.ReadDir(r.Home)
 		if err != nil {
@@ -51,33 +51,40 @@ func (r *Record) makeHome() error {
 	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
 }
 
-// cleanUp removes what attach added to the system, and renames the home so that no manager uses it.
-func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) {
+// retireHome removes what attach added to the system, and renames the home so that no manager uses it.
+func (m *move) retireHome(ctx context.Context) error {
 	ctx, r := context.WithoutCancel(ctx), m.r
+	m.releaseData()
+	last := Detached
+	if m.keep && r.Step != Preparing && r.Step != Detached {
+		last = Kept
+	}
 	if r.Retired == "" {
 		r.Retired = filepath.Base(r.Home) + detachedMarker + m.Now().UTC().Format("20060102-150405")
 	}
 	if err := r.write(last); err != nil {
-		return "", err
+		return err
 	}
 	if !r.homeRenamed() { // after the rename, the unit and data may belong to a new manager
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
-			return "", err
+			return err
 		}
 		standard := r.Home == instance.DefaultHome && r.Manager.Start == ""
 		if err := r.renameHome(); err != nil {
-			return "", err
+			return err
 		}
 		if standard {
 			_, _ = m.System.Run(ctx, "systemd-tmpfiles", "--create", "roundtable.conf") // empty home for a new member
 		}
 	}
-	if last == Kept { // the guard file and the drop-in contain the home's path
-		if err = r.installGuard(); r.Owner.Unit != "" {
-			err = errors.Join(err, m.System.blockUnit(ctx, r))
-		}
+	if last != Kept {
+		return nil
 	}
-	return r.Home, err
+	err := r.installGuard() // the guard file and the drop-in contain the home's path
+	if r.Owner.Unit != "" {
+		err = errors.Join(err, m.System.blockUnit(ctx, r))
+	}
+	return err
 }
 
 // renameHome renames the home. If the home is a mount point or a symlink, or contains unrelated files, it stays in

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -20,7 +21,8 @@ type System struct {
 	Proc running.Proc
 	Etc  string // /etc
 
-	fakeHost host // replaces the machine in tests
+	fakeHost    host   // replaces the machine in tests
+	passedTrial string // identifies the two programs whose trial last succeeded; see compareOldProgram
 }
 
 // ThisSystem returns a System for the local machine that uses run to run programs.
@@ -39,6 +41,8 @@ type host interface {
 	// exits.
 	reserve(dataDir string) (release func(), err error)
 	dial(Endpoint) (nodeAPI, error)
+	// reach opens a TCP connection to a peer, and closes it.
+	reach(ctx context.Context, address string) error
 }
 
 // nodeAPI is the part of node.Client that the steps use.
@@ -46,6 +50,8 @@ type nodeAPI interface {
 	Info(ctx context.Context) (node.Info, error)
 	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
 	Schedule(ctx context.Context) (node.Schedules, error)
+	Registration(ctx context.Context, account string) (p node.Producer, found bool, err error)
+	Connections(ctx context.Context) ([]node.Connection, error)
 	Paused(ctx context.Context) (bool, error)
 	Resume(ctx context.Context) error
 	Close()
@@ -63,6 +69,14 @@ type localHost struct{ running.Proc }
 func (localHost) terminate(pid int) error { return syscall.Kill(pid, syscall.SIGTERM) }
 
 func (localHost) dial(e Endpoint) (nodeAPI, error) { return e.dial() }
+
+func (localHost) reach(ctx context.Context, address string) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
 
 // lockName is the file in a home that its manager keeps locked while it runs.
 const lockName = "manager.lock"

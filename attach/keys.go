@@ -58,20 +58,28 @@ func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 		}
 	}
 	p.keys = s.Public
-	if s.Keosd != "" {
-		keosd, err := gate.NewKeosdSigner(ctx, s.Keosd, requestTimeout)
-		if err != nil {
-			return &Problem{
-				"the manager would be unable to sign with the node's keosd: " + err.Error(),
-				"start keosd and unlock its wallet, or pass the producer's private key: --key-file FILE",
-			}
-		}
-		p.keys = keosd.Keys()
+	if err := p.loadKeosdKeys(ctx); err != nil {
+		return err
 	}
 	if len(p.keys) == 0 {
 		return &Problem{"nodeos' configuration has no block-signing key", keyFileHint}
 	}
 	return p.checkKeys(p.Producers)
+}
+
+func (p *Plan) loadKeosdKeys(ctx context.Context) error {
+	if p.Settings.Keosd == "" {
+		return nil
+	}
+	keosd, err := gate.NewKeosdSigner(ctx, p.Settings.Keosd, requestTimeout)
+	if err != nil {
+		return &Problem{
+			"the manager would be unable to sign with the node's keosd: " + err.Error(),
+			"start keosd and unlock its wallet, or pass the producer's private key: --key-file FILE",
+		}
+	}
+	p.keys = keosd.Keys()
+	return nil
 }
 
 const keyFileHint = "pass the producer's private key in a file with mode 0600: --key-file FILE"
@@ -154,13 +162,8 @@ func (p *Plan) checkAccounts(cluster []string) error {
 	if p.verdict.produces != yes {
 		return nil
 	}
-	for _, account := range own {
-		if !slices.Contains(cluster, account) {
-			return &Problem{
-				fmt.Sprintf("this nodeos produces for %s, but the cluster only signs for %s", account, strings.Join(cluster, ", ")),
-				"add the account to the cluster's producers first: roundtable config set",
-			}
-		}
+	if err := checkClusterSignsFor(own, cluster); err != nil {
+		return err
 	}
 	for _, e := range entries(p.evidence.schedules, cluster) {
 		if !slices.Contains(own, e.Name) && p.role != roleProducer {
@@ -171,6 +174,29 @@ func (p *Plan) checkAccounts(cluster []string) error {
 		}
 	}
 	return nil
+}
+
+func checkClusterSignsFor(own, cluster []string) error {
+	for _, account := range own {
+		if !slices.Contains(cluster, account) {
+			return &Problem{
+				fmt.Sprintf("this nodeos produces for %s, but the cluster only signs for %s", account, strings.Join(cluster, ", ")),
+				"add the account to the cluster's producers first: roundtable config set",
+			}
+		}
+	}
+	return nil
+}
+
+// recheckKeys compares the member's keys with the schedules as they are now. A wallet may have locked in the meantime.
+func (p *Plan) recheckKeys(ctx context.Context, now *survey) error {
+	if p.NoProducer {
+		return nil
+	}
+	if err := p.loadKeosdKeys(ctx); err != nil {
+		return err
+	}
+	return CheckKeys(p.keys, slices.Concat(p.Producers, now.state.Ours), now.schedules, p.registered)
 }
 
 // matchRegistrations records whether the old node has the registered key of each of its accounts.

@@ -52,6 +52,7 @@ type fakeChain struct {
 	registered, wallet        string
 	version                   string
 	lastProducer              string // of all recent blocks
+	failing                   string // the name of a call that answers 500
 	behind                    time.Duration
 }
 
@@ -80,6 +81,8 @@ func (c *fakeChain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	now := time.Now().Add(-c.behind).UTC().Format("2006-01-02T15:04:05.000")
 	switch filepath.Base(r.URL.Path) {
+	case c.failing:
+		http.Error(w, "busy", http.StatusInternalServerError)
 	case "get_info":
 		fmt.Fprintf(w, `{"server_version_string":%q,"head_block_num":100,"head_block_time":%q}`, c.version, now)
 	case "get_block_info":

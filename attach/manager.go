@@ -8,8 +8,6 @@ import (
 	"os"
 	"slices"
 	"time"
-
-	"roundtable/node/running"
 )
 
 const (
@@ -174,8 +172,8 @@ func (m *move) describeRunning() (string, error) {
 }
 
 func (m *move) managedNodeRunning() (bool, error) {
-	all, err := m.host.Using(m.r.Data)
-	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
+	own, err := m.ownNode()
+	return own != nil, err
 }
 
 // yield makes the cluster give up production, and waits until no member signs. No member signs again until a takeover.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"roundtable/chain"
 	"roundtable/meter"
+	"roundtable/node"
 )
 
 const (
@@ -28,13 +30,29 @@ type move struct {
 	round   Round
 	service map[string]string // the unit's drop-in and tmpfiles configuration, if not yet installed
 
+	plan        *Plan        // nil unless this run began the attach
+	writeConfig func() error // completes the home for that plan
+	acted       stepSet      // the actions that have begun; a rollback undoes only these
+	undone      stepSet      // the undos that have begun; a fallback redoes only these
+	release     func()       // ends the reservation of the data; nil if there is none
+
+	schedules *node.Schedules // as of the latest check that could read them
+	notes     []string        // findings of the checks that are no reason to refuse
+	planning  bool            // the notes are for the question, so they are not printed
+
+	keep         bool // detach leaves production with the other members
+	lastResort   bool // the old node has failed, so a ready node on any member is enough
+	alone        bool // no other producer's blocks arrived before the move, so none are expected after it
+	wrongCluster bool // the cluster is on another chain
+	thirdMaySign bool // a node that belongs to neither side may be producing
+	foundYielded bool // the cluster had yielded before this detach, so a fallback must not take over
+
 	oldSigns          bool // the old node signs blocks when it runs, so the move affects production
 	yielded           bool // the cluster confirmed a yield; no holder was seen or takeover requested since
 	oldWorking        bool // the old node was confirmed working and has not been stopped since
 	switchBegun       bool // the switch has begun, so aborting may leave neither side signing
 	mustYieldNow      bool // the cluster must give up its lease without waiting for a gap between windows
 	skipStrayCheck    bool // the start command has never run, so skip Record.isStray
-	startChecked      bool // the old node's start command has passed checkOneTimeOptions
 	earlyTakeover     bool // the cluster may take over while the old node writes its state
 	externalFinalizer bool // no member has our on-chain finalizer key (State.VotesOutside)
 	starts            int  // number of times this run has started the manager
@@ -44,6 +62,18 @@ type move struct {
 
 func (s *Steps) newMove(r *Record, command string) *move {
 	return &move{Steps: s, r: r, command: command, host: s.System.machine(), oldSigns: r.Produced}
+}
+
+// note reports a finding once, although the checks run several times.
+func (m *move) note(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if slices.Contains(m.notes, text) {
+		return
+	}
+	m.notes = append(m.notes, text)
+	if !m.planning {
+		m.Say("%s", text)
+	}
 }
 
 func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }

@@ -45,7 +45,8 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 			all = append(all, oldNode{Node: running.Node{PID: r.Process.PID, DataDir: r.Data}})
 		}
 	}
-	if r.Launched.IsZero() || m.skipStrayCheck {
+	// Earlier releases kept Launched after a rollback.
+	if r.Launched.IsZero() || r.Step == Preparing || m.skipStrayCheck {
 		return all, nil
 	}
 	others, _, err := m.host.Find()
@@ -72,13 +73,12 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-// oldNodeUntouched reports whether the old node is still running and attach has not begun to stop it.
-func (m *move) oldNodeUntouched() bool {
-	if m.r.Step != Preparing {
-		return false
+// accountsOr returns the process's accounts, or the given ones if its settings could not be read.
+func (n oldNode) accountsOr(recorded []string) []string {
+	if len(n.Settings) == 0 {
+		return recorded
 	}
-	old, err := m.oldNodes()
-	return err != nil || len(old) > 0
+	return n.All("producer-name")
 }
 
 func processList(nodes []oldNode) string {
@@ -119,14 +119,10 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	if r.Config == "" {
 		return nil, nil
 	}
-	file := savedConfigPath(r.Config)
+	file := r.oldConfigPath()
 	text, err := textfile.Read(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		file = r.Config
-		text, err = textfile.Read(file)
-	}
-	if errors.Is(err, fs.ErrNotExist) { // nodeos can run without a config.ini
-		return nil, nil
+	if errors.Is(err, fs.ErrNotExist) || strings.Contains(string(text), guardMark) {
+		return nil, r.missingConfigError()
 	} else if err != nil {
 		return nil, err
 	}
@@ -153,6 +149,10 @@ func signingKeys(all []options.Setting) (keys []string) {
 		public, _, _ := strings.Cut(s.Value, "=")
 		if s.Key == "signature-provider" && !strings.HasPrefix(public, "PUB_BLS_") {
 			keys = append(keys, canonicalKey(strings.TrimSpace(public)))
+		}
+		if s.Key == "private-key" { // EOSIO 1.x format: ["PUBLIC","PRIVATE"]
+			public, _, _ = strings.Cut(s.Value, ",")
+			keys = append(keys, canonicalKey(strings.Trim(public, `[" `)))
 		}
 	}
 	return keys

@@ -8,8 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/trialdir"
@@ -40,67 +41,103 @@ func (p *Plan) recordProgram() {
 }
 
 // CheckOldProgram compares the nodeos that Detach would start with the running one, and prints how they differ. It
-// refuses a binary that would fail to start. Nothing is stopped or changed.
+// refuses a binary that would fail to start, or might. Nothing is stopped or changed.
 func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
-	nodes, _ := s.System.machine().Using(r.Data) // without a node, there is nothing to compare with
-	i := slices.IndexFunc(nodes, func(n running.Node) bool { return n.Managed && n.Program != "" })
+	doubt, err := s.newMove(r, "detach").compareOldProgram(ctx)
+	if doubt != nil {
+		return &Problem{"cannot tell " + doubt.Text, doubt.Hint}
+	}
+	return err
+}
+
+// compareOldProgram implements CheckOldProgram. doubt is the question that it could not answer, if any.
+func (m *move) compareOldProgram(ctx context.Context) (doubt *Problem, err error) {
+	r := m.r
 	if _, err := exec.LookPath(r.Program); err != nil && r.Owner.Container == "" {
-		return &Problem{
+		return nil, &Problem{
 			fmt.Sprintf("the old nodeos does not run (%v)", err),
 			"install the cluster's nodeos version as " + r.Program + nodeosFlagHint,
 		}
 	}
-	if i < 0 {
-		s.Say("not checked: whether %s can read the state, because this member's node is not running", r.Program)
-		return nil
+	own, err := m.ownNode()
+	if err != nil {
+		return nil, err
 	}
-	current := node.Program{
-		Path: s.System.executable(nodes[i]), Args: withoutManagedOptions(nodes[i].Args), Env: nodes[i].Env,
+	if own == nil || own.Program == "" {
+		return &Problem{"whether " + r.Program + " can read the state, because this member's node is not running",
+			repairNodeHint}, nil
 	}
+	current := node.Program{Path: m.System.executable(*own), Args: withoutManagedOptions(own.Args), Env: own.Env}
 	old := node.Program{Path: r.Program, Env: current.Env}
 	if r.Owner.Container == "" && fsutil.SameFile(old.Path, current.Path) {
-		return nil
+		return nil, nil
+	}
+	// A trial takes seconds, which the gap before our window may not have. So it is repeated only for other files.
+	trial := fmt.Sprint(r.Image, fileIdentity(old.Path), fileIdentity(current.Path))
+	if m.System.passedTrial == trial {
+		return nil, nil
 	}
 	version := "of unknown version"
-	if state, err := s.newMove(r, "detach").state(ctx); err == nil {
-		if info, err := query(ctx, s.System.machine(), state.NodeAPI, nodeAPI.Info); err == nil {
+	if state, err := m.state(ctx); err == nil {
+		if info, err := query(ctx, m.host, state.NodeAPI, nodeAPI.Info); err == nil {
 			version = releaseVersion(info.Version)
 		}
 	}
-	return r.Manager.asUser(func() error { return s.compareBinaries(ctx, r, old, current, version) })
+	err = r.Manager.asUser(func() (err error) {
+		doubt, err = m.compareBinaries(ctx, old, current, version)
+		return err
+	})
+	if doubt == nil && err == nil {
+		m.System.passedTrial = trial
+	}
+	return doubt, err
 }
 
-// compareBinaries implements CheckOldProgram for two different files. version is the version of the running binary.
-func (s *Steps) compareBinaries(ctx context.Context, r *Record, old, current node.Program, version string) error {
+// fileIdentity returns a text that changes when a file is edited or replaced.
+func fileIdentity(path string) string {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(stat.Dev, stat.Ino, stat.Size, stat.Ctim)
+}
+
+// compareBinaries implements compareOldProgram for two different files. version is the version of the running binary.
+func (m *move) compareBinaries(ctx context.Context, old, current node.Program, version string) (doubt *Problem, err error) {
+	r := m.r
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
 	oldVersion, where := releaseVersion(out), old.Path
 	if r.Owner.Container != "" {
 		oldVersion, where = cmp.Or(r.Image, oldVersion), "in the "+r.Owner.String()
-		fixHint = "a container's image cannot be changed, so keep it stopped: roundtable detach --keep-production; " +
-			"or, if you have replaced its nodeos, specify a copy on this host: roundtable detach --nodeos PATH"
+		fixHint = "keep the container stopped: roundtable detach --keep-production; " +
+			"or specify a copy of its nodeos on this host: roundtable detach --nodeos PATH"
 	} else if cannotRun(err) {
-		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), fixHint}
+		return nil, &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), fixHint}
 	}
 	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
 		version, cmp.Or(oldVersion, "an unknown version"), where)
+	hasCopy := err == nil && oldVersion == releaseVersion(out)
+	if r.Owner.Container != "" && !hasCopy && oldVersion == version { // the version is all that an image tells
+		return nil, nil
+	}
 	canRead := false
-	if err == nil && oldVersion != releaseVersion(out) {
-		err = errors.New("this host has no copy of that version")
-	} else if err == nil {
+	if hasCopy {
 		canRead, err = canReadState(ctx, r.Home, old, current)
+	} else if err == nil {
+		err = errors.New("this host has no copy of that version")
 	}
 	switch {
 	case ctx.Err() != nil:
-		return ctx.Err()
+		return nil, ctx.Err()
 	case err != nil:
-		s.Say("%s; it is unknown whether that version can read the state: %v", difference, err)
+		return &Problem{fmt.Sprintf("whether the old nodeos can read the state (%v): %s", err, difference), fixHint}, nil
 	case !canRead:
-		return &Problem{difference + ", which cannot read the state", fixHint}
+		return nil, &Problem{difference + ", which cannot read the state", fixHint}
 	case oldVersion != version:
-		s.Say("%s, which can read the state", difference)
+		m.note("%s, which can read the state", difference)
 	}
-	return nil
+	return nil, nil
 }
 
 // cannotRun reports whether a program is missing, is not executable, or exited with an error. A timeout proves nothing.

@@ -37,10 +37,11 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 		"another build":     {old: nodeos("v1.2.2", "b"), want: []string{refused, "cannot read the state"}},
 		"removed":           {want: []string{refused, "does not run", "--nodeos PATH"}},
 		"a missing library": {old: "#!/bin/sh\nexit 127\n", want: []string{refused, "does not run"}},
-		"no trial":          {old: "#!/bin/sh\necho v1.2.1\n", want: []string{"v1.2.1", "unknown", "!" + refused}},
+		"no trial":          {old: "#!/bin/sh\necho v1.2.1\n", want: []string{"v1.2.1", refused + "cannot tell"}},
 		"a container": {
-			old: nodeos("v1.2.2", "a"), image: "v1.1.5", want: []string{"v1.1.5", "container bp", "unknown", "!" + refused},
+			old: nodeos("v1.2.2", "a"), image: "v1.1.5", want: []string{"v1.1.5", "container bp", refused + "cannot tell"},
 		},
+		"a container of the same version": {old: nodeos("v1.1.5", "b"), image: "v1.2.2", want: []string{"!" + refused}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -138,6 +138,10 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 	if err := p.trialRun(ctx, s); err != nil {
 		return nil, err
 	}
+	steps := &Steps{System: s, Say: func(string, ...any) {}, Now: time.Now}
+	if _, err := steps.newAttach(p).check(ctx); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 
@@ -187,7 +191,10 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	p.listAPIPeers(ctx)
 	p.listUnitCommands(ctx, s, nodeOwner.Unit)
 	p.fillRecord(s, o, nodeOwner)
-	return p, p.record.checkCommands()
+	if err := p.record.checkCommands(); err != nil {
+		return nil, err
+	}
+	return p, p.record.checkConfigReplaceable()
 }
 
 func (s *System) containerOf(ctx context.Context, n *running.Node) (ctr *container, err error) {
@@ -348,14 +355,11 @@ func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.A
 // recheck rejects a plan if the old node or its schedule entries have changed. The prompt and the wait for a gap
 // between our windows can take arbitrarily long, and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
-	stale := func(change string) error {
-		return &Problem{change + " since the plan was made", "run the command again for a new plan"}
-	}
 	if text, err := textfile.Read(p.Node.ConfigFile); err != nil || !bytes.Equal(text, p.config) {
-		return stale(p.Node.ConfigFile + " has changed")
+		return stalePlan(p.Node.ConfigFile + " has changed")
 	}
 	if paused, _ := p.queryPaused(ctx); p.evidence.paused != unknown && paused != p.evidence.paused {
-		return stale("nodeos was paused, resumed or stopped")
+		return stalePlan("nodeos was paused, resumed or stopped")
 	}
 	if p.evidence.schedules == nil {
 		return nil
@@ -367,13 +371,13 @@ func (p *Plan) recheck(ctx context.Context) error {
 	defer c.Close()
 	schedules, err := c.Schedule(ctx)
 	if err != nil {
-		return stale("nodeos' chain API has stopped answering")
+		return stalePlan("nodeos' chain API has stopped answering")
 	}
 	current := p.evidence
 	current.schedules = &schedules
 	with, without := p.evidence.countEntries()
 	if nowWith, nowWithout := current.countEntries(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
-		return stale("the schedule's entry for " + strings.Join(current.accounts, ", ") + " has changed")
+		return stalePlan("the schedule's entry for " + strings.Join(current.accounts, ", ") + " has changed")
 	}
 	return nil
 }
@@ -389,7 +393,29 @@ func (p *Plan) writeFiles() error {
 	for name, text := range p.features {
 		files[filepath.Join("node", "config", featuresDir, name)] = text
 	}
+	for name, text := range files {
+		if len(text) > 0 || slices.Contains(p.record.Found, name) {
+			continue
+		}
+		if err := retireFile(home, name); err != nil {
+			return err
+		}
+	}
 	return writeAll(home, files)
+}
+
+// retireFile moves a file of an earlier attach, if there is one, to the home's "replaced" folder. It may hold the only
+// copy of a key by now.
+func retireFile(home, name string) error {
+	file := filepath.Join(home, name)
+	if _, err := os.Lstat(file); isMissing(err) {
+		return nil
+	}
+	dir := filepath.Join(home, "replaced")
+	if err := durable.MkdirAll(dir); err != nil {
+		return err
+	}
+	return os.Rename(file, filepath.Join(dir, filepath.Base(name)+time.Now().UTC().Format(".20060102-150405.000")))
 }
 
 func writeAll(dir string, files map[string][]byte) error {

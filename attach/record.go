@@ -132,6 +132,28 @@ func ReadRecord(home string) (*Record, error) {
 	return &r, nil
 }
 
+// Update replaces the recorded commands with those that a repeated attach was given. It refuses a command for something
+// that systemd or a container engine controls, because the interrupted run has already changed that setup.
+func (r *Record) Update(o Options) error {
+	const hint = "repeat the command without them, or go back first: roundtable detach"
+	if o.StartCommand != "" && r.Owner.Start == "" {
+		return &Problem{"the interrupted attach has stopped " + r.Owner.String() + ", so it cannot use commands now", hint}
+	}
+	if o.ManagerStart != "" && r.Manager.Start == "" {
+		return &Problem{"the interrupted attach has installed " + r.unit() + ", so it cannot use commands now", hint}
+	}
+	if o.StartCommand != "" {
+		r.Owner.Start = withAbsolutePaths(o.StartCommand)
+		r.Owner.Stop = withAbsolutePaths(o.StopCommand)
+	}
+	if o.ManagerStart != "" {
+		r.Manager.Start = o.ManagerStart
+		r.Manager.Stop = o.ManagerStop
+		r.Manager.Dir, _ = os.Getwd() // if unknown, later runs use their working directory
+	}
+	return nil
+}
+
 // write records the next step. Root keeps owning the file, so a later run knows the home's owner has not changed it.
 func (r *Record) write(step Step) error {
 	r.Step = step

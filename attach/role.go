@@ -39,6 +39,7 @@ type evidence struct {
 	schedules          *node.Schedules // nil if its chain API did not answer
 	inSync             bool            // its head block is at most a round old
 	savanna            bool            // Savanna is active, so nodeos pauses itself if votes are missing
+	maybeSavanna       bool            // the query for that failed
 	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
 	logShowsProduction bool            // its log shows it producing in the last round, for any account
@@ -106,7 +107,8 @@ func (e evidence) outsideSchedule() verdict {
 // mayHavePausedItself reports whether a paused node may be the producer, waiting for finality votes to resume.
 func (e evidence) mayHavePausedItself() bool {
 	with, _ := e.countEntries()
-	return e.savanna && with > 0 && (e.signed == no || e.signedHere == yes)
+	anotherNodeSigns := e.signed == yes && e.signedHere != yes
+	return (e.savanna || e.maybeSavanna) && with > 0 && !anotherNodeSigns
 }
 
 // countEntries counts the schedule entries for the node's accounts, separating those with and without one of its keys.

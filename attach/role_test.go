@@ -234,3 +234,12 @@ func TestRecheck(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedQueryDoesNotMakeAPausedProducerAStandby(t *testing.T) {
+	for _, failing := range []string{"get_finalizer_info", "get_block_info"} {
+		m := newMachine(t, producerINI)
+		m.chain.change(func() { m.chain.paused, m.chain.savanna, m.chain.lastProducer = true, true, "alpha" })
+		m.chain.change(func() { m.chain.failing = failing })
+		m.refuses("may have paused itself")
+	}
+}

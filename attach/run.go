@@ -5,12 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/antelope/nodeargs"
 )
 
 // State is the cluster's state as reported by this member's manager.
@@ -28,6 +25,8 @@ type State struct {
 	APIs       []string            // the URLs of the other members
 	NodeAPI    Endpoint            // the API of this member's node
 	Lease      *Lease              // nil if not reported
+	ChainID    string              // empty until the cluster is bound to a chain
+	P2P        []string            // the p2p addresses of the other members' nodes
 
 	VotesOutside bool // one of our on-chain finalizer keys is not held by any member
 }
@@ -86,78 +85,65 @@ func (e *Stopped) Unwrap() error { return e.Err }
 // Template names the file in the home that holds the old config.ini's settings.
 const Template = "nodeos.ini"
 
-// Attach executes a plan. Unless the home is already complete, it calls createHome as the manager's user.
+// Attach executes a plan. It calls createHome as the manager's user, while no manager runs in the home. The home may be
+// complete from an earlier attach that failed: createHome must then bring it up to date.
 func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) error {
-	m := s.newMove(p.record, "attach")
-	m.round, m.service, m.oldWorking = p.round(), p.service, true
-	if err := p.begin(); err != nil {
+	m := s.newAttach(p)
+	m.writeConfig = createHome
+	defer m.releaseData()
+	if _, err := m.check(ctx); err != nil { // the question may have been open for hours
 		return m.wrapFailure(ctx, err, "repeat the command")
 	}
-	if err := m.prepare(ctx, p, createHome); err != nil {
+	err := m.act(ctx, preparationSteps...)
+	if err == nil {
+		err = m.awaitSwitch(ctx)
+	}
+	if err != nil {
 		return m.rollBack(context.WithoutCancel(ctx), err)
 	}
-	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
+	return m.switchOrRollBack(context.WithoutCancel(ctx))
 }
 
-func (p *Plan) begin() error {
-	r := p.record
-	r.Relayed = p.Public != ""
-	r.PausedByArgument = startsPaused(nodeargs.Parse(p.Node.Args).Settings())
-	if err := r.makeHome(); err != nil {
-		return err
-	}
-	return r.write(Preparing)
+func (s *Steps) newAttach(p *Plan) *move {
+	m := s.newMove(p.record, "attach")
+	m.plan = p
+	m.round = p.round()
+	m.service = p.service
+	m.oldWorking = true
+	return m
 }
 
-// prepare runs all steps that leave the old node running, and returns when it is time to stop that node.
-func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) error {
+// awaitSwitch returns when it is time to stop the old node. Only now can the checks compare that node with the cluster,
+// so they run before the cluster yields, and once more after the wait for a gap between our windows.
+func (m *move) awaitSwitch(ctx context.Context) error {
 	r := m.r
-	if len(r.OneStart) > 0 {
-		r.OneStartInFiles = m.System.findOneTimeOptions(ctx, r).names()
-	}
-	if err := r.Manager.asUser(func() error {
-		if err := p.writeFiles(); err != nil || r.hasHome() {
-			return err
-		}
-		return createHome()
-	}); err != nil {
+	now, err := m.check(ctx)
+	if err != nil {
 		return err
 	}
-	// Not interruptible: a rollback must first ask the manager whether the other members need its vote.
-	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
-		return err
+	if now.state.Members == 0 {
+		return &Problem{"the manager has stopped answering", r.logHint()}
 	}
-	var state State
-	if err := m.pollUntil(ctx, startTimeout, "the member's raft vote", func(ctx context.Context) (_ string, err error) {
-		state, err = m.state(ctx)
-		if err == nil && !state.Voter {
-			return "it is not a voter yet", nil
-		}
-		return "", err
-	}); err != nil {
-		return err
+	if len(now.old) == 0 { // an interrupted run has stopped it
+		return ctx.Err()
 	}
-	if err := p.verify(state); err != nil {
-		return err
-	}
-	if r.Produced || r.Founded && !r.Relay && state.holder() == "" {
-		m.Say("the cluster leaves production to nodeos, pid %d, until that process exits", r.PID)
+	isIdleFounder := m.plan != nil && r.Founded && !r.Relay && now.state.holder() == ""
+	if m.oldSigns || isIdleFounder {
+		m.Say("the cluster leaves production to nodeos, %s, until that process exits", processList(now.old))
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return err
 		}
 	}
-	if r.Produced {
+	if m.plan == nil && !m.oldNodeServing(ctx, new(uint32)) { // it is shutting down, and time is short
+		return ctx.Err()
+	}
+	if m.oldSigns {
 		if err := m.awaitGap(ctx, m.round); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(ctx.Err(), p.recheck(context.WithoutCancel(ctx)))
-}
-
-// hasHome reports whether the home is complete, so that a manager can run in it.
-func (r *Record) hasHome() bool {
-	_, err := os.Stat(filepath.Join(r.Home, "config.toml"))
-	return !errors.Is(err, os.ErrNotExist)
+	_, err = m.check(ctx)
+	return cmp.Or(ctx.Err(), err)
 }
 
 // Resume finishes an attach that was interrupted after it began to stop the old node. It also reverts a detach that was
@@ -176,47 +162,28 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 		return err
 	}
 	m := s.newMove(r, "attach")
+	defer m.releaseData()
+	m.acted.add(preparationSteps...)
+	if r.Step != Preparing {
+		m.acted.add(switchSteps...)
+	}
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return m.rollBack(context.WithoutCancel(ctx), err)
 	}
-	if m.oldSigns {
-		if err := m.checkSinceInterruption(ctx); err != nil {
-			return m.wrapFailure(ctx, err, "repeat the command, or go back: roundtable detach")
-		}
-	}
-	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
-}
-
-// checkSinceInterruption finds out who has produced since the interrupted run: the old node, the cluster, or a
-// third node.
-func (m *move) checkSinceInterruption(ctx context.Context) error {
 	old, err := m.oldNodesWithoutOrphans(ctx)
+	if err == nil {
+		m.awaitNode(ctx, m.oldSigns && len(old) == 0, readyTimeout)
+		err = m.awaitSwitch(ctx)
+	}
 	if err != nil {
-		return err
+		return m.wrapFailure(ctx, err, "repeat the command, or go back: roundtable detach")
 	}
-	state := m.awaitNode(ctx, len(old) == 0, readyTimeout)
-	if len(old) == 0 {
-		known, err := m.checkOtherProducer(ctx, state)
-		if err = cmp.Or(err, ctx.Err()); err == nil && !known && state.Node != "failed" {
-			return &Problem{
-				"cannot tell whether another node has taken over production in the meantime: " + state.Reason,
-				"if none has, run: roundtable takeover; then repeat the command",
-			}
-		}
-		return err
-	}
-	if err := m.yield(ctx, startTimeout); err != nil {
-		return err
-	}
-	if m.oldNodeServing(ctx, new(uint32)) { // otherwise it is shutting down, and time is short
-		return m.awaitGap(ctx, m.round)
-	}
-	return nil
+	return m.switchOrRollBack(context.WithoutCancel(ctx))
 }
 
-// toClusterOrRollBack moves production to the cluster, and rolls back on failure.
-func (m *move) toClusterOrRollBack(ctx context.Context) error {
-	err := m.toCluster(ctx, false)
+// switchOrRollBack moves production to the cluster, and rolls back on failure.
+func (m *move) switchOrRollBack(ctx context.Context) error {
+	err := m.act(ctx, switchSteps...)
 	if _, final := errors.AsType[*noRollbackError](err); final {
 		return m.wrapFailure(ctx, err, "see: roundtable status; then repeat the command, or go back: roundtable detach")
 	} else if err != nil {
@@ -225,42 +192,52 @@ func (m *move) toClusterOrRollBack(ctx context.Context) error {
 	return nil
 }
 
-// rollBack undoes a failed attach. It keeps the home, so that the command can be repeated.
+// rollBack undoes the actions of a failed attach. If it can, it keeps the home and the membership, so that the command
+// can be repeated with the same join string.
 func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
-	m.Say("attach failed, rolling back to the old node: %v", reason)
+	switched := m.acted.among(switchSteps)
+	if len(switched) > 0 {
+		m.Say("attach failed, rolling back to the old node: %v", reason)
+	} else {
+		m.Say("attach failed before it stopped the old node: %v", reason)
+	}
 	state, _ := m.state(ctx)
-	leaves := state.Needed && !m.yielded && (!m.oldSigns || m.oldNodeUntouched())
-	if leaves { // stopping the manager would cost the others their quorum
+	costsQuorum := state.Needed && !m.yielded && (!m.oldSigns || len(switched) == 0) // if the manager stops
+	isForeign := m.wrongCluster && state.Members > 1
+	leaves := (costsQuorum || isForeign) && state.holder() != m.r.Member
+	if leaves {
 		if err := m.leaveCluster(ctx); err != nil {
 			return m.wrapFailure(ctx, errors.Join(reason, err), hint)
 		}
 		hint = "to try again, get a new join string: roundtable members add " + m.r.Member
 	}
 	var err error
-	if m.oldNodeUntouched() {
-		err = m.stopManager(ctx)
-	} else {
-		err = m.returnAfterFailure(ctx, state)
+	switch {
+	case len(switched) > 0:
+		err = m.returnAfterFailure(ctx, state, switched)
+	case m.acted[memberStep]:
+		err = m.undo(ctx, memberStep)
 	}
 	if err == nil && leaves {
-		_, err = m.cleanUp(ctx, Detached)
+		err = m.undo(ctx, homeStep)
 	}
 	return m.wrapFailure(ctx, errors.Join(reason, err), hint)
 }
 
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
-func (m *move) returnAfterFailure(ctx context.Context, state State) error {
+func (m *move) returnAfterFailure(ctx context.Context, state State, switched []stepID) error {
 	m.switchBegun = true
 	err := m.checkOneTimeOptions(ctx)
 	if err == nil && !m.mustYieldNow && state.holder() != "" {
 		err = m.awaitGap(ctx, m.round)
 	}
 	if err == nil {
-		err = m.switchToOld(ctx)
+		err = m.undo(ctx, switched...)
 	}
 	if err == nil {
 		return m.r.write(Preparing)
 	}
+	m.undone.add(switched...) // the action that failed is incomplete too
 	return m.fallBack(ctx, fmt.Errorf("the rollback failed too: %w", err))
 }

@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 // fault is injected into a command at one of its steps, counted from 1. Each call that changes something is two steps,
 // one before and one after its effect. Each message and each new Step in the record is one.
 type fault struct {
-	Kind string // kill, hangup, or error: the call fails
+	Kind string // kill, hangup, error: the call fails, misread: a query fails (At counts queries), or one of meddlings
 	At   int
 }
 
@@ -29,6 +30,7 @@ type session struct {
 	fault
 	hangUp   context.CancelFunc
 	steps    int
+	queries  int
 	step     Step
 	dead     bool
 	messages []string
@@ -39,7 +41,7 @@ var errInjected = errors.New("failed on purpose")
 
 // countStep counts a step. The world is locked.
 func (s *session) countStep() error {
-	if s.steps++; s.steps != s.At || s.dead {
+	if s.steps++; s.steps != s.At || s.dead || s.Kind == "misread" {
 		return nil
 	}
 	s.logf("*** %s", s.Kind)
@@ -50,10 +52,33 @@ func (s *session) countStep() error {
 		}
 	case "hangup":
 		s.hangUp()
-	default:
+	case "error":
+		s.markMeddling()
 		return errInjected
+	default:
+		s.meddle(s.Kind)
 	}
 	return nil
+}
+
+// answer is the result of a command that only reads.
+func (s *session) answer(line string) (output string, err error) {
+	s.locked(func() {
+		s.queries++
+		switch {
+		case s.Kind == "misread" && s.queries == s.At:
+			s.logf("*** misread: %s", line)
+			s.markMeddling()
+			err = errInjected
+		case s.uninstalled && s.Unit:
+			output = "LoadState=not-found\n"
+		case s.uninstalled:
+			err = errors.New("exit status 127")
+		default:
+			output = "LoadState=loaded\nExecStart={ argv[]=/usr/bin/nodeos " + s.OneStart + " }\n"
+		}
+	})
+	return output, err
 }
 
 // locked runs a function on the world, unless the process has been killed: then its goroutine ends.
@@ -132,6 +157,9 @@ func (s *session) run(ctx context.Context, program string, args ...string) (stri
 		return "", s.startCommand(ctx, inFolder || s.Unit || s.record.Dir == "")
 	case "manager start", "systemctl enable --now roundtable.service":
 		err := s.change(ctx, line, func() error {
+			if s.invited && !s.member {
+				s.votesFrom = time.Now().Add(time.Second)
+			}
 			if s.member = s.member || s.invited; !s.managerRunning() {
 				s.invited = false
 				s.managerUp = time.Now().Add(time.Second)
@@ -154,8 +182,8 @@ func (s *session) run(ctx context.Context, program string, args ...string) (stri
 		}
 		return "", err
 	}
-	if strings.HasPrefix(line, "systemctl show") {
-		return "ExecStart={ argv[]=/usr/bin/nodeos " + s.OneStart + " }", nil
+	if strings.HasPrefix(line, "systemctl show") || strings.HasPrefix(line, "command -v") {
+		return s.answer(line)
 	}
 	return "", s.change(ctx, line, func() error { return nil })
 }
@@ -223,6 +251,9 @@ func (s *session) startCommand(ctx context.Context, inFolder bool) error {
 	err := s.change(ctx, "start", func() error {
 		if _, err := os.Stat(filepath.Join(s.dir, "systemd/system/nodeos.service.d/roundtable-attached.conf")); err == nil {
 			return errors.New("assertion failed")
+		}
+		if s.uninstalled {
+			return errors.New("not found")
 		}
 		if s.OneStart != "" {
 			s.violate("%s was run again", s.OneStart)
@@ -324,6 +355,13 @@ func (s *session) reserve(string) (func(), error) {
 
 func (s *session) dial(e Endpoint) (nodeAPI, error) { return modelAPI{s, e.Address == "managed"}, nil }
 
+func (s *session) reach(_ context.Context, address string) error {
+	if address != relayPeer && address != memberPeer {
+		return errors.New("connection refused")
+	}
+	return nil
+}
+
 // modelAPI is the API of the old node, or of the manager's.
 type modelAPI struct {
 	*session
@@ -352,9 +390,10 @@ func (a modelAPI) BlockInfo(_ context.Context, num uint32) (b node.BlockInfo, er
 }
 
 func (a modelAPI) Info(ctx context.Context) (info node.Info, err error) {
-	if err := a.call(func(*fakeProcess) { info.HeadNum = uint32(len(a.blocks)) }); err != nil {
+	if err := a.call(func(p *fakeProcess) { info.HeadNum = uint32(cmp.Or(p.stuckAt, len(a.blocks))) }); err != nil {
 		return info, err
 	}
+	info.ChainID = ourChain
 	head, err := a.BlockInfo(ctx, info.HeadNum)
 	info.HeadTime, info.HeadProducer = head.Time, head.Producer
 	return info, err
@@ -367,6 +406,29 @@ func (a modelAPI) Schedule(context.Context) (s node.Schedules, err error) {
 		}
 	})
 	return s, err
+}
+
+func (a modelAPI) Registration(context.Context, string) (p node.Producer, found bool, err error) {
+	return p, false, nil
+}
+
+// Connections lists the relay, and another member that has dialed this host.
+func (a modelAPI) Connections(context.Context) (all []node.Connection, err error) {
+	err = a.call(func(*fakeProcess) {
+		relay := node.Connection{Open: true, RemoteIP: "203.0.113.9"}
+		relay.Handshake.Generation = 1
+		relay.Handshake.Address = relayPeer + " - 725b146"
+		if a.Peer {
+			relay.Peer = relayPeer
+		}
+		all = append(all, relay)
+		if a.managed && a.others() > 0 {
+			member := node.Connection{Open: true, RemoteIP: "203.0.113.2", Handshake: relay.Handshake}
+			member.Handshake.Address = memberPeer + " - 825b146"
+			all = append(all, member)
+		}
+	})
+	return all, err
 }
 
 func (a modelAPI) Paused(context.Context) (paused bool, err error) {
@@ -388,8 +450,12 @@ func (s *session) State(ctx context.Context) (now State, err error) {
 		}
 		now = State{
 			Members: s.others(), Voter: s.member, Fit: s.fit(), Ready: s.ownFit(), Needed: s.member && s.others() == 1,
-			Node: "backoff", NodeAPI: Endpoint{Address: "managed"}, Round: Round{s.schedule, []string{account}},
+			Node: "backoff", NodeAPI: Endpoint{Address: "managed"}, Round: Round{s.schedule, s.ours},
 			Lease: &Lease{Holder: s.holder, Fit: s.holder != "", Yielded: s.yieldedAt, Signed: s.newest(clusterSide)},
+		}
+		now.ChainID = s.chainID
+		if s.others() > 0 {
+			now.P2P = []string{memberPeer}
 		}
 		now.VotesOutside = s.Vote == "outside"
 		if s.member {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"roundtable/internal/antelope/nodeargs"
 )
 
@@ -36,69 +38,128 @@ func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
 // checkOneTimeOptions refuses to start the old node if one of riskyOptions would take effect again.
 func (m *move) checkOneTimeOptions(ctx context.Context) error {
-	if m.startChecked {
-		return nil
-	}
 	r := m.r
-	found := m.System.findOneTimeOptions(ctx, r)
+	mayHaveOptions := len(r.OneStart) > 0 || r.Process.PID == 0 // earlier releases did not record what was used
+	line, err := m.System.readStartLine(ctx, r)
+	if err != nil && mayHaveOptions && !m.AllowOneStart {
+		return err
+	}
+	found := line.riskyOptions()
 	for _, o := range riskyOptions {
 		where, mentioned := found[o.name]
 		used := slices.Contains(r.OneStart, o.name)
 		var problem string
 		switch {
-		case mentioned && (used || r.Process.PID == 0): // earlier releases did not record what was used
+		case mentioned && (used || r.Process.PID == 0):
 			problem = fmt.Sprintf("the old node would be started with --%s again: the option is set in %s", o.name, where)
 		case used && o.destroys && !slices.Contains(r.OneStartInFiles, o.name):
 			problem = fmt.Sprintf("the old node ran with --%s, and attach could not find where it is set", o.name)
+		case used && line.unreadable != "":
+			problem = fmt.Sprintf("the old node ran with --%s, and %s cannot be read", o.name, line.unreadable)
 		case mentioned:
-			m.Say("note: %s mentions --%s, which the old node did not run with", where, o.name)
+			m.note("note: %s mentions --%s, which the old node did not run with", where, o.name)
 		}
 		if problem != "" && !m.AllowOneStart {
 			return &Problem{problem, "remove the option from the start command; " +
 				"if it will not be used again: roundtable detach --allow-one-start-options"}
 		}
 	}
-	m.startChecked = true
 	return nil
 }
 
-// findOneTimeOptions searches the old node's start command, and the scripts and environment files that it names.
-func (s *System) findOneTimeOptions(ctx context.Context, r *Record) optionSources {
-	line, name := r.Owner.Start, "the start command"
-	switch o := r.Owner; { // errors are ignored; checkOneTimeOptions does not treat an empty result as safe
-	case o.Unit != "":
-		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
-		name = o.Unit
-	case o.Container != "":
-		o, _ = s.currentOwner(ctx, r)
-		line, _ = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
-		name = o.String()
+// startLine is the old node's start command, with the scripts and environment files that it names. It may be secret.
+type startLine struct {
+	parts      []startPart
+	unreadable string // a file that it names, but that could not be read
+}
+
+// startPart is the text of a command or file, without comments.
+type startPart struct{ name, text string }
+
+func (l startLine) text() string {
+	var b strings.Builder
+	for _, part := range l.parts {
+		b.WriteString(part.text + "\n")
 	}
-	found, visited := optionSources{}, map[string]bool{}
-	var search func(name, text string, dirs []string, depth int)
-	search = func(name, text string, dirs []string, depth int) {
-		text = shellComment.ReplaceAllString(text, "")
-		mentioned := nodeargs.Mentions(text)
+	return b.String()
+}
+
+func (l startLine) mentions(option string) bool {
+	return slices.Contains(nodeargs.Mentions(l.text()), option)
+}
+
+func (l startLine) riskyOptions() optionSources {
+	found := optionSources{}
+	for _, part := range l.parts {
+		mentioned := nodeargs.Mentions(part.text)
 		for _, o := range riskyOptions {
 			if found[o.name] == "" && slices.Contains(mentioned, o.name) {
-				found[o.name] = name
+				found[o.name] = part.name
 			}
 		}
+	}
+	return found
+}
+
+// readStartLine reads how the old node would be started now.
+func (s *System) readStartLine(ctx context.Context, r *Record) (line startLine, err error) {
+	command, err := s.startCommand(ctx, r)
+	if err != nil {
+		return line, &Problem{
+			fmt.Sprintf("cannot tell which options %s would start nodeos with: %v", command.name, err),
+			"fix the cause, if there is one, and repeat the command",
+		}
+	}
+	visited := map[string]bool{}
+	var follow func(part startPart, dirs []string, depth int)
+	follow = func(part startPart, dirs []string, depth int) {
+		part.text = shellComment.ReplaceAllString(part.text, "")
+		line.parts = append(line.parts, part)
 		const maxDepth = 3
 		if depth == maxDepth {
 			return
 		}
-		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(text, ""), -1) {
+		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(part.text, ""), -1) {
 			for _, file := range candidates(word, dirs) {
-				if script, ok := readScript(file); ok && !visited[file] {
-					visited[file] = true
-					search(file, script, []string{filepath.Dir(file), r.Dir}, depth+1)
+				if visited[file] {
+					continue
+				}
+				visited[file] = true
+				if script, ok := readScript(file); ok {
+					follow(startPart{file, script}, []string{filepath.Dir(file), r.Dir}, depth+1)
+				} else if isUnreadable(file) {
+					line.unreadable = file
 				}
 			}
 		}
 	}
-	search(name, line, []string{r.Dir}, 0)
-	return found
+	follow(command, []string{r.Dir}, 0)
+	return line, nil
+}
+
+// startCommand asks the old node's owner for its command line and environment.
+func (s *System) startCommand(ctx context.Context, r *Record) (command startPart, err error) {
+	o := r.Owner
+	command.name = o.String()
+	switch {
+	case o.Unit != "":
+		const properties = "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles"
+		command.text, err = s.Run(ctx, "systemctl", "show", properties, o.Unit)
+	case o.Container != "":
+		o, err = s.currentOwner(ctx, r)
+		if err != nil {
+			return command, err
+		}
+		command.text, err = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
+	default:
+		command = startPart{"the start command", o.Start}
+	}
+	return command, err
+}
+
+func isUnreadable(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular() && unix.Access(file, unix.R_OK) != nil
 }
 
 var (

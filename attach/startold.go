@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,11 @@ type oldNodeStart struct {
 	logRead       time.Time
 	seen          time.Time // when the node was last seen after the start command
 	head          uint32
-	headAt        time.Time // when head last changed
+	headAt        time.Time  // when head last changed
+	firstAnswer   time.Time  // when the node's chain API first answered
+	lastHead      uint32     // at the previous poll
+	follows       bool       // its head was seen to advance
+	signed        chain.Slot // the newest block of ours that it was seen to have
 	resumed       bool
 	mustStop      bool // the node can sign although the cluster has not yielded
 }
@@ -56,6 +61,7 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	n := &old[max(0, slices.IndexFunc(old, func(n oldNode) bool { return len(n.Settings) > 0 }))].Node
 	if c.seen = c.Now(); n.PID != c.pid {
 		c.pid, c.pidSince, c.resumed, c.production.readyAt = n.PID, c.Now(), false, time.Time{}
+		c.firstAnswer, c.follows, c.signed = time.Time{}, false, 0
 		c.api = c.findAPI(ctx, n)
 	}
 	if !c.oldSigns {
@@ -178,7 +184,48 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 		s.notReadyReason = fmt.Sprintf("it is catching up: its head block is from %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused
-	return s, nil
+	c.signed = max(c.signed, s.signed)
+	s.signed = c.signed
+	if c.alone && s.signed > c.production.after {
+		return s, nil
+	}
+	// With enable-stale-production, a node without peers signs a fork of its own, so our blocks prove nothing.
+	missing, err := c.awaitAdvance(n, info, c.alone || !s.round.ours(info.HeadProducer))
+	if missing != "" {
+		s.signed, s.notReadyReason = 0, missing
+	}
+	return s, err
+}
+
+// awaitAdvance returns "" once the node's head has advanced to a block that counts, and a Problem if that takes too
+// long. A recent head is not enough, because the member's node has left one in the data.
+func (c *oldNodeStart) awaitAdvance(n *running.Node, info node.Info, counts bool) (missing string, err error) {
+	if c.firstAnswer.IsZero() {
+		c.firstAnswer = c.Now()
+	} else if info.HeadNum > c.lastHead && counts {
+		c.follows = true
+	}
+	c.lastHead = info.HeadNum
+	if c.follows {
+		return "", nil
+	}
+	// nodeos dials a peer again after 30 seconds. Wait for that only if there is still time to go back within the gap.
+	limit := min(max(c.round.gap()/3, firstBlockGrace), 40*time.Second)
+	if !c.oldSigns || c.round.gap() == 0 {
+		limit = 40 * time.Second
+	}
+	if c.alone {
+		limit += time.Duration(c.round.slots()) * chain.SlotMillis * time.Millisecond
+	}
+	if c.since(c.firstAnswer) < limit {
+		return fmt.Sprintf("it is at block %d, and has received none since its start", info.HeadNum), nil
+	}
+	peers := cmp.Or(strings.Join(dialedPeers(n.Settings), ", "), "none")
+	return "", &Problem{
+		fmt.Sprintf("the old node has received no block for %s, and is at block %d (its peers: %s)",
+			meter.FormatDuration(limit), info.HeadNum, peers),
+		"put peers that work into its config.ini, then repeat the command",
+	}
 }
 
 // awaitLoggedBlock uses the log to confirm that a node without a chain API is producing.
@@ -250,6 +297,9 @@ func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missi
 	if accounts, keys := c.identity(n); !paused && compareKeys(schedules, accounts, keys).matches {
 		c.mustStop = true
 		return "", errCanSign
+	}
+	if missing, err := c.awaitAdvance(n, info, true); missing != "" || err != nil {
+		return missing, err
 	}
 	if c.since(c.pidSince) < minReadyTime {
 		return "it has just started", nil

@@ -49,7 +49,7 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 	var o outcome
 	var before []string
 	began := chain.SlotAt(time.Now().UnixMilli())
-	w.do(func() { w.logf("=== %s", name); before = w.signers() })
+	w.do(func() { w.logf("=== %s", name); before = w.signers(); w.meddled = false })
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -60,7 +60,7 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 		o.killed, o.steps, o.messages = s.dead, s.steps, strings.Join(s.messages, "\n")
 		w.logf("=== %s ended: killed %t, %v", name, o.killed, o.err)
 		switch {
-		case o.killed:
+		case o.killed, w.meddled:
 		case o.err == nil:
 			w.checkSuccess(name, o, began)
 		default:
@@ -72,6 +72,9 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 
 // checkSuccess: exit 0 needs a signer on the right side, and a block of it unless our window is far away.
 func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
+	if strings.Contains(o.messages, "is not running, and is left as it is") {
+		return
+	}
 	side := clusterSide
 	switch {
 	case w.third && (w.standby() || name == "keep"):
@@ -118,9 +121,16 @@ func (w *world) checkFailure(o outcome, signedBefore bool) {
 		w.old() != nil && w.old().data != w.data // a stray that cannot be stopped
 	// The rerun after a kill may itself be interrupted before it has changed anything.
 	interrupted := !signedBefore && errors.Is(o.err, context.Canceled)
-	if len(signers) == 0 && (!oldBroken || !clusterBroken) && !interrupted {
+	// If the member's node has failed, detach cannot see a third node's blocks, and asks for a confirmation.
+	cannotTell := !signedBefore && needsConfirmation(o.err)
+	if len(signers) == 0 && (!oldBroken || !clusterBroken) && !interrupted && !cannotTell && !w.disturbed {
 		w.violate("nobody can sign after: %v", o.err)
 	}
+}
+
+func needsConfirmation(err error) bool {
+	stopped, ok := errors.AsType[*Stopped](err)
+	return ok && strings.Contains(stopped.Hint, "--confirm-no-signer")
 }
 
 // plan is what Look would find now.
@@ -130,7 +140,7 @@ func (w *world) plan() *Plan {
 		Version: 1, Member: self, Home: w.home, Founded: w.others() == 0, Produced: !w.standby(),
 		Paused: w.Role == "ordered" && !startsPaused(old.settings), Resumed: w.Role == "resumed",
 		PID: old.pid, Process: running.Process{PID: old.pid, Start: 1}, Dir: w.dir, Config: w.config, Data: w.data,
-		Accounts: []string{account}, Keys: signingKeys(old.settings),
+		Accounts: []string{account}, Keys: signingKeys(old.settings), ChainID: ourChain,
 		ChainAPI: Endpoint{Address: "old"}, ProducerAPI: Endpoint{Address: "old"}, ResumeAPI: Endpoint{Address: "old"},
 		Owner:   Owner{Start: strings.TrimSpace("old start " + w.OneStart), Stop: "old stop"},
 		Manager: Manager{Start: "manager start", Stop: "manager stop", UID: os.Geteuid(), GID: os.Getegid()},
@@ -139,6 +149,10 @@ func (w *world) plan() *Plan {
 		r.OneStart = []string{strings.TrimPrefix(w.OneStart, "--")}
 	}
 	p := &Plan{Settings: &Settings{Template: "a = b\n", Keys: "secret\n"}, Schedule: w.schedule, record: r}
+	p.keys = []string{w.key}
+	if w.Peer {
+		p.Settings.Template += "p2p-peer-address = " + relayPeer + "\n"
+	}
 	if w.Unit {
 		r.Owner, r.Manager.Start, r.Manager.Stop = Owner{Unit: "nodeos.service"}, "", ""
 		p.service, r.Files = map[string]string{"attached.conf": "[Service]\n"}, []string{filepath.Join(w.dir, "attached.conf")}
@@ -166,6 +180,10 @@ func (w *world) attach(m fault) outcome {
 	if p == nil {
 		return outcome{err: errors.New("no nodeos runs")}
 	}
+	return w.attachWith(m, p)
+}
+
+func (w *world) attachWith(m fault, p *Plan) outcome {
 	return w.command("attach", m, p.record, func(ctx context.Context, s *Steps) (string, error) {
 		return "", s.Attach(ctx, p, func() error {
 			w.do(func() { w.invited, w.passive = true, false })
@@ -514,10 +532,15 @@ func (w *world) finish() {
 		w.Stop, w.Start, w.Node, w.Restarts, w.dirty, w.third = "", "", "", "", false, w.standby() && w.third
 	})
 	o := w.detach(fault{})
+	if stopped, ok := errors.AsType[*Stopped](o.err); ok && strings.HasSuffix(stopped.Hint, "first run: roundtable yield") {
+		w.do(func() { w.yieldedAt = w.slot }) // the member's node has failed, so detach cannot check the keys
+		time.Sleep(time.Second)
+		o = w.detach(fault{})
+	}
 	if !o.ok() && !errors.Is(o.err, errNoRecord) {
 		// A command that was killed may have left a member that is removed, or a node that is about to fail.
 		confirmed := false
-		w.do(func() { confirmed = w.yieldedAt != 0 && errors.Is(o.err, errNoYield) })
+		w.do(func() { confirmed = w.yieldedAt != 0 && needsConfirmation(o.err) })
 		w.expect(w.detachHome(fault{}, w.home, false, confirmed), true, "")
 	}
 	w.expectAsBefore()

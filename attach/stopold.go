@@ -25,16 +25,21 @@ func (m *move) stopOld(ctx context.Context) error {
 	if len(old) > 0 {
 		r.OldSeen, r.Ending = m.Now(), old[0].Process()
 	}
-	if err := m.recordStep(Stopping); err != nil {
+	if len(old) == 0 && m.plan != nil && !m.switchBegun {
+		err = errOldNodeStopped
+	} else {
+		err = m.recordStep(Stopping)
+	}
+	if err != nil && r.Step == Preparing {
+		m.acted[oldNodeStep] = false // nothing has changed, so there is nothing to undo
+	}
+	if err != nil {
 		return err
 	}
-	// The manager's node must not start until the stop command finishes, because the command may mistake it for the old
-	// node.
-	if release, err := m.host.reserve(r.Data); err != nil {
-		m.Say("the manager's node may start before the stop command has finished: %v", err)
-	} else {
-		defer release()
-	}
+	m.acted.add(switchSteps...) // the running manager may do the remaining steps by itself
+	m.reserveData()
+	defer m.releaseData()
+	m.earlyTakeover = m.oldSigns && !m.lastResort && !m.undone[oldNodeStep]
 	if err := r.installGuard(); err != nil {
 		return err
 	}

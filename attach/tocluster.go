@@ -16,21 +16,17 @@ const (
 	stuckTimeout = time.Minute
 )
 
-// toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, a
-// ready node on any member is enough; otherwise this member's node must be ready too.
-func (m *move) toCluster(ctx context.Context, lastResort bool) error {
-	m.earlyTakeover = m.oldSigns && !lastResort
-	err := m.stopOld(ctx)
-	if m.earlyTakeover = false; err != nil {
-		return err
-	}
+// startOwnNode lets the manager start its node on the data.
+func (m *move) startOwnNode(ctx context.Context) error {
 	if err := m.recordStep(Taking); err != nil {
 		return err
 	}
-	if err := m.startManager(ctx); err != nil {
-		return err
-	}
-	t := &takeover{move: m, lastResort: lastResort}
+	return m.startManager(ctx)
+}
+
+// takeProduction lets the cluster take over if the old node was the producer, and waits until the result is seen.
+func (m *move) takeProduction(ctx context.Context) error {
+	t := &takeover{move: m}
 	// No time limit is needed while the node is starting, because the manager aborts a hung start.
 	isStarting := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
 	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, isStarting); err != nil {
@@ -40,6 +36,8 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	switch {
+	case m.foundYielded:
+		m.Say("the cluster had yielded before this command, and signs nothing until you run roundtable takeover")
 	case m.oldSigns:
 		m.Say("%s", t.result)
 	case m.r.Relay:
@@ -50,7 +48,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 			m.Say("production stays with the node outside the cluster until you run roundtable takeover")
 		}
 	}
-	if lastResort && !t.last.Ready && m.command == "attach" {
+	if m.lastResort && !t.last.Ready && m.command == "attach" {
 		return nil // not attached yet: a repeated attach checks this member's node again
 	}
 	m.r.Launched = time.Time{}
@@ -63,7 +61,6 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 // takeover monitors the cluster from the old node's exit until the cluster is confirmed to work.
 type takeover struct {
 	*move
-	lastResort bool
 	last       State
 	result     string           // evidence that the cluster works; empty until then
 	oldPID     int              // an old node that is running again
@@ -86,7 +83,7 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if state.Node == "failed" && !t.lastResort {
 		return "", &Problem{"nodeos failed to start under the manager: " + state.Reason, ""}
 	}
-	if t.oldSigns && t.result == "" {
+	if t.oldSigns && !t.foundYielded && t.result == "" {
 		if missing, err = t.takeOverProduction(ctx, state); err != nil {
 			missing = err.Error()
 		}
@@ -95,7 +92,8 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 			return "", err
 		}
 	}
-	if missing == "" && !state.Ready && !t.lastResort {
+	needsOwnNode := !t.lastResort || t.foundYielded
+	if missing == "" && !state.Ready && needsOwnNode {
 		missing = "this member's node is not ready: " + state.Reason
 	}
 	// A node that is loading or replaying may take a long time. A running one that stays unfit for the same reason will
@@ -192,14 +190,15 @@ func (m *move) observeCluster(state State) observation {
 	return s
 }
 
-// fallBack gives production to the cluster after the old node has failed to take over.
+// fallBack redoes the steps that were undone, after the old node has failed to take over.
 func (m *move) fallBack(ctx context.Context, reason error) error {
 	if !m.oldSigns || !m.canStartManager() {
 		return reason
 	}
 	m.Say("the old node failed to take over, falling back to the cluster: %v", reason)
 	m.switchBegun = true
-	if err := m.toCluster(ctx, true); err != nil {
+	m.lastResort = true
+	if err := m.act(ctx, m.undone.among(switchSteps)...); err != nil {
 		return errors.Join(reason, fmt.Errorf("the cluster did not take over either: %w", err))
 	}
 	return reason

@@ -8,27 +8,37 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"roundtable/node"
 )
 
-// switchToOld stops the manager, starts the old node, and waits until it is confirmed to work.
-func (m *move) switchToOld(ctx context.Context) error {
-	r := m.r
-	if m.oldSigns {
-		if err := m.ensureYield(ctx); err != nil {
-			return err
-		}
+// giveUpProduction makes the cluster yield to an old node that signs.
+func (m *move) giveUpProduction(ctx context.Context) error {
+	if !m.oldSigns {
+		return nil
 	}
-	if r.Step != Kept {
+	return m.ensureYield(ctx)
+}
+
+// stopOwnNode stops the manager, and its node with it.
+func (m *move) stopOwnNode(ctx context.Context) error {
+	if m.r.Step != Kept && !m.keep {
 		if err := m.recordStep(Leaving); err != nil {
 			return err
 		}
 	}
-	if err := m.stopManager(ctx); err != nil {
-		return err
+	return m.stopManager(ctx)
+}
+
+// startOld starts the old node with its own config.ini, and waits until it is confirmed to work.
+func (m *move) startOld(ctx context.Context) error {
+	r := m.r
+	if !m.oldSigns && !r.Paused {
+		r.Paused = m.needsPause(ctx)
 	}
-	r.Launched, m.skipStrayCheck = cmp.Or(r.Launched, m.Now()), r.Launched.IsZero()
+	m.skipStrayCheck = r.Launched.IsZero()
+	r.Launched = cmp.Or(r.Launched, m.Now())
 	if err := m.recordStep(Returning); err != nil {
 		return err
 	}
@@ -47,8 +57,12 @@ func (m *move) switchToOld(ctx context.Context) error {
 	if err != nil && m.start != nil {
 		return m.start.annotate(err)
 	}
-	m.oldWorking = err == nil
-	return err
+	if err != nil {
+		return err
+	}
+	m.oldWorking = true
+	r.Launched = time.Time{} // a node that starts from now on is not the work of the start command
+	return nil
 }
 
 // ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough: an

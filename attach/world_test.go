@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/options"
 )
 
@@ -33,6 +34,7 @@ type setup struct {
 	Replaced  bool   // the old node restarts between the plan and the stop
 	Rotated   bool   // the chain wants another key after the attach
 	OneStart  string // an option for one start in the start line
+	Peer      bool   // the nodes dial a relay; otherwise the relay dials them
 	Vote      string // the old node has a finalizer key, and the active one is "inside" or "outside" the cluster
 }
 
@@ -44,6 +46,9 @@ const (
 	oldSide     = "old"
 	clusterSide = "cluster"
 	thirdNode   = "third node"
+	ourChain    = "aca376f2"
+	relayPeer   = "203.0.113.9:9876"
+	memberPeer  = "203.0.113.2:9876"
 )
 
 // fakeProcess is a process that uses chain data.
@@ -56,6 +61,7 @@ type fakeProcess struct {
 	refuses          bool         // it will not come up
 	paused           bool
 	settings         []options.Setting
+	stuckAt          int // if none of its peers works: the number of blocks that it has
 }
 
 func (p *fakeProcess) works(now time.Time) bool {
@@ -82,6 +88,7 @@ type world struct {
 	reserved *session
 
 	managerUp, managerEnd time.Time // zero: no manager; not stopping
+	votesFrom             time.Time // a new member gets its vote only once its manager answers
 	attempts              int       // failed starts of its node
 	member, passive       bool      // m1 is in the cluster; it has handed production over
 	cutOff                bool      // its requests do not reach the others
@@ -95,6 +102,15 @@ type world struct {
 	key      string // that the chain wants
 	blocks   []block
 	slot     chain.Slot
+	missed   int // our slots without a block
+
+	chainID     string   // of the cluster
+	ours        []string // the cluster's accounts
+	uninstalled bool     // the old node's unit or start command is gone
+	firewalled  bool     // a peer accepts connections, but sends the old node nothing
+	meddled     bool     // somebody has changed the host during the current command
+	tooLate     bool     // that change came after the command's first stop, or took the signer away
+	disturbed   bool     // somebody has changed it at any time
 }
 
 func (w *world) logf(format string, args ...any) {
@@ -131,12 +147,16 @@ func newWorld(t *testing.T, s setup, dir string, phase time.Duration) *world {
 	for i := 1; i < s.Producers || s.Producers == 0 && i < 3; i++ {
 		w.schedule = append(w.schedule, fmt.Sprint("other", i))
 	}
+	w.chainID, w.ours = ourChain, []string{account}
 	w.blocks = []block{{w.slot, "eosio", ""}}
 	key := firstKey
 	if s.Role == "spare" {
 		key = spareKey
 	}
 	w.ini = "producer-name = " + account + "\nsignature-provider = " + key + "=KEY:secret\n"
+	if w.Peer {
+		w.ini += "p2p-peer-address = " + relayPeer + "\n"
+	}
 	if w.Vote != "" {
 		w.ini += "signature-provider = PUB_BLS_own=KEY:secret\n"
 	}
@@ -196,10 +216,14 @@ func (w *world) own() *fakeProcess { return w.find(func(p *fakeProcess) bool { r
 // startOld starts nodeos with whatever config.ini there is.
 func (w *world) startOld(data string) *fakeProcess {
 	text, _ := os.ReadFile(w.config)
-	all, _ := options.Parse(string(text))
-	refuses := strings.Contains(string(text), "managed-by-roundtable") || data == w.data && (w.dirty || w.inUse()) ||
+	all, err := options.Parse(string(text))
+	refuses := err != nil || strings.Contains(string(text), "managed-by-roundtable") || data == w.data && (w.dirty || w.inUse()) ||
 		data != w.data && w.old() != nil // its ports are taken
-	return w.spawn(&fakeProcess{data: data, settings: all, paused: startsPaused(all), refuses: refuses}, time.Second)
+	p := &fakeProcess{data: data, settings: all, paused: startsPaused(all), refuses: refuses}
+	if w.Peer && (w.firewalled || !strings.Contains(string(text), relayPeer)) {
+		p.stuckAt = len(w.blocks)
+	}
+	return w.spawn(p, time.Second)
 }
 
 // terminate is SIGTERM.
@@ -228,7 +252,7 @@ func (w *world) quorum() bool {
 	if !w.member {
 		return w.others() > 0
 	}
-	return w.others() == 2 || w.managerAnswers()
+	return w.others() == 2 || w.managerAnswers() || time.Now().Before(w.votesFrom)
 }
 
 func (w *world) ownFit() bool {
@@ -254,7 +278,8 @@ func (w *world) clusterSigns() bool {
 // signers lists who would sign if the next slot were ours.
 func (w *world) signers() (all []string) {
 	for _, p := range w.procs {
-		if !p.managed && p.works(time.Now()) && !p.paused && slices.Contains(signingKeys(p.settings), w.key) {
+		canSign := slices.Contains(signingKeys(p.settings), w.key) && len(nodeargs.Values(p.settings, "producer-name")) > 0
+		if !p.managed && p.works(time.Now()) && !p.paused && canSign && p.stuckAt == 0 {
 			all = append(all, oldSide)
 		}
 	}
@@ -283,6 +308,7 @@ func (w *world) tick() {
 		case owner != account:
 			w.blocks = append(w.blocks, block{slot, owner, ""})
 		case len(signers) == 0 || signers[0] == clusterSide && w.Node == "mute":
+			w.missed++
 		default:
 			w.blocks = append(w.blocks, block{slot, owner, signers[0]})
 			if signers[0] != clusterSide {
@@ -315,6 +341,7 @@ func (w *world) manage(now time.Time) {
 		}
 	case w.own() == nil && !w.inUse() && w.reserved == nil && w.attempts < 3:
 		p, startup := &fakeProcess{data: w.data, managed: true, refuses: w.dirty || w.Node == "fails"}, 2*time.Second
+		p.settings, _ = options.Parse(w.ini)
 		if w.Node == "slow" {
 			startup = 100 * time.Second
 		}

@@ -45,7 +45,7 @@ it, run "roundtable detach".`,
 		if err := assignInstancePorts(cmd, &l); err != nil {
 			return err
 		}
-		return explainAttach(runAttach(cmd.Context(), con, l, o, dry, sharedUser))
+		return explainAttach(runAttach(cmd.Context(), con, l, o, cmd.Flags().Changed, dry, sharedUser))
 	})
 	d := config.Default()
 	f := withYes(c).Flags()
@@ -77,7 +77,10 @@ it, run "roundtable detach".`,
 	return c
 }
 
-func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Options, dry, sharedUser bool) error {
+// runAttach begins or resumes an attach. given reports whether a flag is on the command line.
+func runAttach(
+	ctx context.Context, con *console, l setup.Options, o attach.Options, given func(flag string) bool, dry, sharedUser bool,
+) error {
 	home, err := userpath.Abs(l.Home)
 	if err != nil {
 		return err
@@ -96,6 +99,9 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		printClusterOf(con.machine, home)
 		return withLock(ctx, steps, func(ctx context.Context) error {
 			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
+				return err
+			}
+			if err := applyResumeFlags(con, r, l, o, given); err != nil {
 				return err
 			}
 			return steps.Resume(ctx, r)
@@ -130,6 +136,9 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 			return err
 		}
 	}
+	if err := setup.CheckRepeatedAttach(l); err != nil {
+		return err
+	}
 	printCluster(con.err, cluster, home)
 	items := append(plan.Lines(), "ports: "+l.Ports())
 	if l.Join != "" {
@@ -151,12 +160,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	l.Attached, l.HTTP, l.P2P, l.Nodeos, l.NodeArgs, l.Producers = plan, plan.HTTP, plan.P2P, plan.Program,
 		plan.Settings.Args, plan.Producers
 	err = withLock(ctx, steps, func(ctx context.Context) error {
-		return steps.Attach(ctx, plan, func() error {
-			if l.Join != "" {
-				return setup.Join(ctx, con.setupHost(), l)
-			}
-			return setup.Found(con.setupHost(), l)
-		})
+		return steps.Attach(ctx, plan, func() error { return setup.Attach(ctx, con.setupHost(), l) })
 	}, home, plan.Node.DataDir)
 	if err == nil {
 		con.out.Line("nodeos now belongs to the cluster: roundtable status%s. To undo it: roundtable detach%[1]s",
@@ -183,8 +187,8 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 	case (l.Cluster == "") == (l.Join == ""):
 		return exit.Usagef("--cluster NAME creates a cluster; --join - joins one, after roundtable members add",
 			"specify either --cluster or --join")
-	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
-		return exit.Usagef("a rollback needs both", "start and stop commands must be given together")
+	case hasLoneCommand(*o):
+		return errLoneCommand
 	case o.Unit != "" && o.StartCommand != "":
 		return exit.Usagef("the unit already starts and stops nodeos", "--unit cannot be combined with --start-command")
 	case o.ManagerStart == "" && os.Geteuid() != 0:

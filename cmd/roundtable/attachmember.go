@@ -57,7 +57,7 @@ func (m *localMember) nodeAPI() attach.Endpoint {
 func stateOf(o wire.Overview) attach.State {
 	s := attach.State{
 		Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers},
-		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSignedSlot(o.Round)},
+		ChainID: o.ChainID, Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSignedSlot(o.Round)},
 	}
 	if l := o.Lease; isHeld(l) {
 		s.Lease.Holder = l.Holder
@@ -83,6 +83,9 @@ func stateOf(o wire.Overview) attach.State {
 		}
 		if votes && peer.Alive {
 			otherVotes++
+		}
+		if peer.P2P != "" {
+			s.P2P = append(s.P2P, peer.P2P)
 		}
 		s.APIs, s.Finalizers[peer.ID] = append(s.APIs, peer.API), o.FinalizerKeys[peer.ID]
 	}

@@ -9,15 +9,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/hostloss"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/userpath"
@@ -37,6 +40,9 @@ func detachCommand() *cobra.Command {
 		Long: `Undoes "roundtable attach". The cluster produces until the end of your producer's window, then the
 old node starts with its old configuration.
 
+Before it asks, it checks that the old node could start, receive blocks and sign for every account,
+and shows how its configuration differs from the running one.
+
 The command succeeds once the old node has signed a block or, if your next window is far away, is
 ready to sign. Otherwise production goes back to the cluster. The manager's home is renamed, not
 deleted. The command is safe to rerun if interrupted.`,
@@ -50,7 +56,7 @@ deleted. The command is safe to rerun if interrupted.`,
 	f.BoolVar(&o.keep, "keep-production", false,
 		"leave production with the other members; the old node stays stopped because it has the key")
 	f.BoolVar(&o.noSigner, "confirm-no-signer", false,
-		"confirm that the cluster has yielded or is stopped, if this host cannot reach it")
+		"confirm that the cluster has yielded or is stopped, and that no other node signs, if this host cannot tell")
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
 		"start the old node even if an option meant for a single start, such as --delete-all-blocks, may apply again")
 	f.StringVar(&o.nodeos, "nodeos", "",
@@ -82,19 +88,31 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		return err
 	}
 	defer done()
-	if err := checkOldProgram(ctx, steps, *r, o); err != nil {
+	steps.AllowOneStart = o.allowOneStart
+	steps.NoSigner = o.noSigner
+	if err := chooseOldProgram(steps, r, o.nodeos); err != nil {
 		return err
 	}
-	question := func() (string, error) { return r.Back(o.keep) + "\nContinue?", nil }
+	items, err := steps.PlanDetach(ctx, r, o.keep)
+	if err != nil {
+		return err
+	}
+	text := "- " + strings.Join(append(items, caKeyWarning(ctx, home)...), "\n- ")
+	if con.yes {
+		con.printf("%s", text)
+	}
+	question := func() (string, error) { return text + "\nNothing has changed yet. Continue?", nil }
 	if err := con.confirm("detach nodeos", question); err != nil {
 		return err
 	}
-	steps.NoSigner, steps.AllowOneStart = o.noSigner || othersYielded(ctx, r), o.allowOneStart
+	steps.NoSigner = o.noSigner || othersYielded(ctx, r)
+	program, image := r.Program, r.Image
 	to := ""
 	err = withLock(ctx, steps, func(ctx context.Context) (err error) {
 		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 			return err
 		}
+		r.Program, r.Image = program, image
 		to, err = steps.Detach(ctx, r, o.keep)
 		return err
 	}, home, r.Data)
@@ -117,10 +135,43 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	return nil
 }
 
+// caKeyWarning returns a line for the question if the other members would be left without the CA key.
+func caKeyWarning(ctx context.Context, home string) []string {
+	const limit = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if _, err := os.Stat(security.InHome(home).CAKey); err != nil {
+		return nil
+	}
+	var o wire.Overview
+	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	if err == nil {
+		o, _ = cl.Overview(ctx) // without an answer, the line says that it is not known
+	}
+	return describeCAKeyLoss(o)
+}
+
+// describeCAKeyLoss says what the departure of a member that has the CA key means for the others.
+func describeCAKeyLoss(o wire.Overview) []string {
+	const effect = "Without it, the others can neither renew their certificates nor admit a host: " +
+		"first copy tls/ca.key to one of them."
+	switch {
+	case len(o.Members) == 0:
+		return []string{"This member has the CA key, and may be the only one. " + effect}
+	case len(o.Members) > 1 && hostloss.LastWithCAKey(o) == o.Member:
+		return []string{o.Member + " takes the only CA key along. " + effect}
+	}
+	return nil
+}
+
 // keyFilesIn finds the non-empty key files in a home by their default names. With keosd, or on a relay, the home has no
 // producer key.
 func keyFilesIn(home string) (found []string) {
-	for _, pattern := range []string{"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem"} {
+	patterns := []string{
+		"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem",
+		"replaced/keys.*", "replaced/" + finalizerkey.File + ".*", "replaced/tls.*/*.key",
+	}
+	for _, pattern := range patterns {
 		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid
 		for _, name := range names {
 			info, err := os.Lstat(filepath.Join(home, name))

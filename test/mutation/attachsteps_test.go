@@ -34,7 +34,7 @@ var _ = register(
 	},
 	mutant{
 		name: "detach: the record says whether to yield", guard: yieldFirst, file: "attach/toold.go",
-		edits: []string{"if m.oldSigns {\n\t\tif err := m.ensureYield", "if m.oldSigns && r.Step != Stopping {\n\t\tif err := m.ensureYield"},
+		edits: []string{"if !m.oldSigns {\n\t\treturn nil", "if !m.oldSigns || m.r.Step == Stopping {\n\t\treturn nil"},
 		pkg:   "attach", by: []string{"TestDetachAfterTakeoverByHand"},
 		world: "after an interrupted attach and a takeover by hand, the old node signs beside the other members",
 	},
@@ -51,10 +51,10 @@ var _ = register(
 		world: "a member that is cut off starts its old node while the others sign",
 	},
 	mutant{
-		name: "detach: once a standby, always a standby", guard: yieldFirst, file: "attach/detach.go",
-		edits: []string{"case match.matches:", "case false:"},
+		name: "detach: once a standby, always a standby", guard: yieldFirst, file: "attach/checks.go",
+		edits: []string{"case compareKeys(", "case false && compareKeys("},
 		pkg:   "attach", by: []string{"TestSpareKeyBecameTheLiveOne"},
-		world: "a standby whose key the chain wants by now signs beside the cluster",
+		world: "a standby whose key the chain wants by now does not take over",
 	},
 	mutant{
 		name: "attach: a ready side is called producing", guard: goalSeen, file: "attach/proof.go",
@@ -64,7 +64,7 @@ var _ = register(
 	},
 	mutant{
 		name: "attach: this member's failed node is ignored", guard: goalSeen, file: "attach/run.go",
-		edits: []string{"m.toCluster(ctx, false)", "m.toCluster(ctx, true)"},
+		edits: []string{"err := m.act(ctx, switchSteps...)", "m.lastResort = true\n\terr := m.act(ctx, switchSteps...)"},
 		pkg:   "attach", by: []string{"TestAttachRollsBack"},
 		world: "attach succeeds and leaves its host without a node",
 	},
@@ -75,14 +75,14 @@ var _ = register(
 		world: "a producer that was resumed by hand cannot be detached",
 	},
 	mutant{
-		name: "detach: the old key is not compared", guard: goalSeen, file: "attach/detach.go",
-		edits: []string{"case r.Produced && len(match.missingKeys) > 0 &&", "case false &&"},
+		name: "detach: the old key is not compared", guard: goalSeen, file: "attach/checks.go",
+		edits: []string{"case hasKey(producer, setup.keys):", "case true:"},
 		pkg:   "attach", by: []string{"TestRotatedKey"},
 		world: "the cluster yields to a node that cannot sign",
 	},
 	mutant{
 		name: "detach: no way back to the cluster", guard: goalSeen, file: "attach/detach.go",
-		edits: []string{"return \"\", m.fallBack(ctx, err)", "return \"\", err"},
+		edits: []string{"return m.fallBack(ctx, err)", "return err"},
 		pkg:   "attach", by: []string{"TestDetachRollsBack"},
 		world: "nobody produces after an old node that does not start",
 	},
@@ -91,6 +91,18 @@ var _ = register(
 		edits: []string{"ctx = context.WithoutCancel(ctx)\n\tr.Produced", "r.Produced"},
 		pkg:   "attach", by: []string{"TestFaultAtEveryStep"},
 		world: "a dropped SSH session leaves nobody producing",
+	},
+	mutant{
+		name: "detach: a recent head counts as ready", guard: goalSeen, file: "attach/startold.go",
+		edits: []string{"if c.follows {", "if true {"},
+		pkg:   "attach", by: []string{"TestAnOldNodeThatReceivesNoBlockIsNotReady"},
+		world: "detach succeeds for a node that receives no block, and nobody signs",
+	},
+	mutant{
+		name: "attach: a rollback undoes every step", guard: yieldFirst, file: "attach/run.go",
+		edits: []string{"m.acted.among(switchSteps)", "switchSteps"},
+		pkg:   "attach", by: []string{"TestAttachDoesNotStartANodeThatItDidNotStop"},
+		world: "a node that the operator has stopped for a failover signs beside the backup",
 	},
 	mutant{
 		name: "detach: options for one start run again", guard: sparesTheOld, file: "attach/startline.go",
