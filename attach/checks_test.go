@@ -364,3 +364,14 @@ func TestAProviderWithoutItsPrivateKeyIsRefused(t *testing.T) {
 		m.contains(fmt.Sprint(err), "!SECRET", "!OTHER")
 	}
 }
+
+func TestAResumedAttachUsesItsNewCommands(t *testing.T) {
+	r := &Record{Owner: Owner{Start: "start", Stop: "typo"}}
+	must(t, r.Update(Options{}), r.Update(Options{StartCommand: "start", StopCommand: "stop"}))
+	if r.Owner.Stop != "stop" {
+		t.Errorf("got the stop command %q, want the new one", r.Owner.Stop)
+	}
+	if err := r.Update(Options{ManagerStart: "a", ManagerStop: "b"}); err == nil {
+		t.Error("got no error for commands in place of an installed unit")
+	}
+}

@@ -90,7 +90,7 @@ func (m *move) switchBack(ctx context.Context, oldRunning bool) error {
 	}
 	switch {
 	case ctx.Err() != nil:
-		return cmp.Or(err, ctx.Err())
+		return ctx.Err()
 	case err != nil && m.endsOutage(now.state):
 		return m.fallBack(context.WithoutCancel(ctx), err)
 	case err != nil:

@@ -178,6 +178,9 @@ func runChangingHost(t *testing.T, seed uint64, counts map[string]int) {
 				m.At = 1 + m.At/3
 			}
 			counts[w.commandOnChangingHost(m, plan, step, random.IntN(4) == 0)]++
+			if w.promoted { // its role is no longer that of the setup
+				return
+			}
 		}
 	})
 }

@@ -91,10 +91,11 @@ func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) er
 	m := s.newAttach(p)
 	m.writeConfig = createHome
 	defer m.releaseData()
-	if _, err := m.check(ctx); err != nil { // the question may have been open for hours
+	_, err := m.check(ctx) // the question may have been open for hours
+	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return m.wrapFailure(ctx, err, "repeat the command")
 	}
-	err := m.act(ctx, preparationSteps...)
+	err = m.act(ctx, preparationSteps...)
 	if err == nil {
 		err = m.awaitSwitch(ctx)
 	}
@@ -118,7 +119,7 @@ func (s *Steps) newAttach(p *Plan) *move {
 func (m *move) awaitSwitch(ctx context.Context) error {
 	r := m.r
 	now, err := m.check(ctx)
-	if err != nil {
+	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
 	if now.state.Members == 0 {

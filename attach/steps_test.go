@@ -59,6 +59,7 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 	w.do(func() {
 		o.killed, o.steps, o.messages = s.dead, s.steps, strings.Join(s.messages, "\n")
 		w.logf("=== %s ended: killed %t, %v", name, o.killed, o.err)
+		w.promoted = w.promoted || strings.Contains(o.messages, "is not paused: it takes over production")
 		switch {
 		case o.killed, w.meddled:
 		case o.err == nil:
@@ -79,7 +80,7 @@ func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
 	switch {
 	case w.third && (w.standby() || name == "keep"):
 		side = thirdNode
-	case name == "detach" && (!w.standby() || w.key == spareKey):
+	case name == "detach" && (!w.standby() || w.promoted):
 		side = oldSide
 	}
 	if signers := w.signers(); !slices.Equal(signers, []string{side}) {

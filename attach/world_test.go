@@ -108,6 +108,7 @@ type world struct {
 	ours        []string // the cluster's accounts
 	uninstalled bool     // the old node's unit or start command is gone
 	firewalled  bool     // a peer accepts connections, but sends the old node nothing
+	promoted    bool     // detach has found that a standby would sign, and has made it the producer
 	meddled     bool     // somebody has changed the host during the current command
 	tooLate     bool     // that change came after the command's first stop, or took the signer away
 	disturbed   bool     // somebody has changed it at any time

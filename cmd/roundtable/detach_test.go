@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/internal/feature/hostloss"
 )
 
 func TestDetachNamesOnlyTheKeysThatAreKept(t *testing.T) {
@@ -24,6 +27,18 @@ func TestDetachNamesOnlyTheKeysThatAreKept(t *testing.T) {
 		}
 		if got := strings.Join(keyFilesIn(home), " "); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestDetachSaysWhenItTakesTheOnlyCAKey(t *testing.T) {
+	for holder, want := range map[string]bool{"m1": true, "m2": false} {
+		o := wire.Overview{
+			Member: "m1", Members: []wire.Member{{ID: "m1"}, {ID: "m2"}},
+			HostLosses: []wire.HostLoss{{Member: holder, Risks: []wire.Risk{{Need: hostloss.CA}}}},
+		}
+		if got := describeCAKeyLoss(o); (len(got) > 0) != want {
+			t.Errorf("only %s has the key: got %q, want a warning: %t", holder, got, want)
 		}
 	}
 }
