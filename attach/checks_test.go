@@ -297,7 +297,7 @@ func TestTheQuestionSaysWhatComesBack(t *testing.T) {
 		w.editOldConfig("producer-name", "chain-state-db-size-mb = 1024\nproducer-name")
 		got, err := w.planDetach()
 		for _, want := range []string{
-			"returns paused", "the chain requires KEY3", "chain-state-db-size-mb: only the old node has 1024",
+			"returns paused", "the chain requires KEY3", "only the old node has chain-state-db-size-mb = 1024",
 		} {
 			if err != nil || !strings.Contains(got, want) {
 				w.t.Errorf("got %v and this question, want %q:\n%s", err, want, got)
@@ -326,11 +326,11 @@ plugin = eosio::state_history_plugin
 `)
 	must(t, err)
 	want := []string{
-		"my-plugin-token: differs, and may be secret",
-		"p2p-peer-address: the old node has a:1 instead of c:1",
-		"peer-private-key: differs, and may be secret",
-		"plugin: the old node lacks eosio::state_history_plugin",
-		"signature-provider: the old node lacks the finalizer key PUB_BLS_new",
+		"my-plugin-token, whose value may be secret",
+		"the old node has p2p-peer-address = a:1 instead of c:1",
+		"peer-private-key, whose value may be secret",
+		"the old node lacks plugin = eosio::state_history_plugin",
+		"the old node lacks the finalizer key PUB_BLS_new",
 	}
 	if got := differences(oldSetup{settings: old}, running); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

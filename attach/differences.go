@@ -14,7 +14,7 @@ import (
 // uncomparedOptions always differ, because the manager sets them. The checks cover those that matter.
 var uncomparedOptions = []string{
 	"config-dir", "data-dir", "config", "logconf", "signature-provider", "private-key", "pause-on-startup",
-	"keosd-provider-timeout", "http-server-address", "http-category-address",
+	"keosd-provider-timeout", "http-server-address", "http-category-address", "agent-name", "enable-stale-production",
 }
 
 // differences describes how the old node's configuration differs from the running one, one option a line. It shows no
@@ -33,18 +33,18 @@ func differences(old oldSetup, running []options.Setting) (lines []string) {
 		switch {
 		case len(onlyOld)+len(onlyRunning) == 0:
 		case nodeargs.MayBeSecret(name):
-			lines = append(lines, redact.Keys(name)+": differs, and may be secret")
+			lines = append(lines, redact.Keys(name)+", whose value may be secret")
 		case len(onlyOld) == 0:
-			lines = append(lines, fmt.Sprintf("%s: the old node lacks %s", name, showValues(onlyRunning)))
+			lines = append(lines, fmt.Sprintf("the old node lacks %s = %s", name, showValues(onlyRunning)))
 		case len(onlyRunning) == 0:
-			lines = append(lines, fmt.Sprintf("%s: only the old node has %s", name, showValues(onlyOld)))
+			lines = append(lines, fmt.Sprintf("only the old node has %s = %s", name, showValues(onlyOld)))
 		default:
 			lines = append(lines,
-				fmt.Sprintf("%s: the old node has %s instead of %s", name, showValues(onlyOld), showValues(onlyRunning)))
+				fmt.Sprintf("the old node has %s = %s instead of %s", name, showValues(onlyOld), showValues(onlyRunning)))
 		}
 	}
 	if lost := without(finalizerKeys(running), finalizerKeys(old.settings)); len(lost) > 0 {
-		lines = append(lines, "signature-provider: the old node lacks the finalizer key "+strings.Join(lost, ", "))
+		lines = append(lines, "the old node lacks the finalizer key "+strings.Join(lost, ", "))
 	}
 	return lines
 }

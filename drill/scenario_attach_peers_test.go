@@ -84,7 +84,7 @@ func detachWithStalePeers(t *testing.T, nodeos string) {
 	setPeer("127.0.0.1:1")
 	run(false, `would receive no blocks.*127\.0\.0\.1:1\).*nothing was changed`, "detach")
 	setPeer(silent.Addr().String())
-	run(false, "differs: p2p-peer-address.*has received no block.*Only the cluster can sign now", "detach")
+	run(false, "differs: the old node has p2p-peer-address.*has received no block.*Only the cluster can sign now", "detach")
 	v.must(os.WriteFile(saved, o.originalConfig, 0o600))
 	run(true, "the old node (produces|is ready)", "detach")
 }
