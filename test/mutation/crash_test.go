@@ -12,7 +12,7 @@ var _ = register(mutant{
 	world: "a version that crashes after three minutes reaches every node",
 }, mutant{
 	name: "rolling: goes on after a crash", guard: provenChange,
-	file: "cluster/control/operations/rolling.go", edits: []string{"fault != \"\" {\n\t\treturn p.undo(fault)\n\t}\n\tleft", "false {\n\t\treturn p.undo(fault)\n\t}\n\tleft"},
+	file: "cluster/control/operations/rolling.go", edits: []string{"fault != \"\" {\n\t\treturn p.undo(fault)\n\t}\n\tif d,", "false {\n\t\treturn p.undo(fault)\n\t}\n\tif d,"},
 	pkg: "cluster/control/operations", by: []string{"TestAChangeProvesItselfBeforeTheLastGoodNode"},
 	world: "an upgrade reports success while its first node keeps crashing",
 }, mutant{

@@ -55,7 +55,8 @@ func drawForkSchedule(d dice) forkSchedule {
 		s.Events = append(s.Events, forkEvent{Before: moment(), Kind: "add"})
 	}
 	for range d.IntN(3) {
-		s.Events = append(s.Events, forkEvent{Before: moment(), Kind: pick(d.Rand, "rollout", "backup", "handoff", "leadership")})
+		event := forkEvent{Before: moment(), Kind: pick(d.Rand, "rollout", "backup", "handoff", "leadership")}
+		s.Events = append(s.Events, event)
 	}
 	slices.SortStableFunc(s.Events, func(a, b forkEvent) int { return int(b.Before) - int(a.Before) })
 	return s
@@ -256,16 +257,17 @@ func (r *forkRun) tryRemoval() error {
 	return nil
 }
 
-// checkQuiet returns an error if optional work runs in the ten minutes before the block.
+// checkQuiet returns an error if optional work runs between ten minutes before the block and the hard fork's end.
 func (r *forkRun) checkQuiet() error {
 	head := r.head()
-	if head+1200 < r.at || head > r.at || time.Since(r.requested) < time.Minute {
+	fork, _ := r.newest().Operation(r.id)
+	if head+1200 < r.at || over(fork) || time.Since(r.requested) < time.Minute {
 		return nil
 	}
 	for _, o := range r.newest().RunningOperations() {
 		planned := o.Task != nil && o.Task.Plan != "" && o.Current().Name != fsm.StepStore
 		if planned || o.Kind == fsm.KindRollout {
-			return fmt.Errorf("%s %d is at %q, %d blocks before the hard fork", o.Kind, o.ID, o.Current().Name, r.at-head)
+			return fmt.Errorf("%s %d is at %q, %d blocks before the hard fork", o.Kind, o.ID, o.Current().Name, int(r.at)-int(head))
 		}
 	}
 	return nil

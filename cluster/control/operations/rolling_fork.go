@@ -65,7 +65,8 @@ func (p *rollPlan) planResume() decision {
 	stuck := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.peers[id].Report.Head.Num > at })
 	switch left := p.leftOutOfFork(); {
 	case head > at && len(stuck) == 0 && len(left) > 0:
-		return p.finish(fsm.Failed, fmt.Sprintf("the chain has passed the hard fork, but the node of %s was not switched; done: %s",
+		return p.finish(fsm.Failed, fmt.Sprintf(
+			"the chain has passed the hard fork, but the node of %s was not switched; done: %s",
 			strings.Join(left, ", "), strings.Join(p.roll.Done, ", ")))
 	case head > at && len(stuck) == 0:
 		return p.finish(fsm.Done, fmt.Sprintf("the chain has passed the hard fork and is at block %d", head))
