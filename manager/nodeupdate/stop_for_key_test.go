@@ -24,7 +24,7 @@ func TestANodeWithoutItsRecordIsStoppedDuringAnOperation(t *testing.T) {
 	state.set(withKey("m1"), true) // there is no leader
 	r.follows(state)
 
-	r.Node.Changing.Lock()
+	r.Changing.Lock()
 	err := r.home.become(t.Context(), "v2", "", func(int, string) {})
 	if err != nil && !strings.Contains(err.Error(), "was not found by nodeos") { // the stop may come after the start
 		t.Errorf("got %q, want the reason for the stop", err)
@@ -33,7 +33,7 @@ func TestANodeWithoutItsRecordIsStoppedDuringAnOperation(t *testing.T) {
 		st := r.Supervisor.Status()
 		return st.PID == 0 && strings.Contains(st.Reason, "was not found by nodeos")
 	})
-	r.Node.Changing.Unlock()
+	r.Changing.Unlock()
 
 	if _, err := r.home.ResetFinalizer(); err != nil {
 		t.Fatal(err)

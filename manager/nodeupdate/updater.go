@@ -130,8 +130,8 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	u.finalityTimeout, u.opened = finalityTimeout, time.Now()
 	u.configMapChanged, u.templateMoved = make(chan struct{}, 1), make(chan struct{}, 1)
 	u.configMapAnswered = make(chan struct{})
-	u.pod, _ = kube.Here()            // config.toml is rejected if it needs a pod and there is none
-	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
+	u.pod, _ = kube.Here()                                             // config.toml is rejected if it needs a pod and there is none
+	u.finalizers.Store(new([]string))                                  // a nil slice, as in the state, not an empty one
 	_, linkErr := os.Lstat(filepath.Join(c.Manager.Home, currentLink)) // before layOut recreates it
 	var err error
 	if u.versions, err = layOut(c.Manager.Home, u.reserved); err != nil {

@@ -33,7 +33,7 @@ func TestOnlyARestartThatTookPlaceCounts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, "b", "alice")
 			requests := 0
-			w.Config.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
+			w.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
 				requests++
 				if requests > 1 || tc.restarts {
 					w.up = w.now
@@ -64,7 +64,7 @@ func TestRefusedRestartsBackOff(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "b", "alice")
 	var minutes []int
-	w.Config.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
+	w.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
 		minutes = append(minutes, int(w.now.Sub(start).Minutes()))
 		return 0, errors.New("there is no leader")
 	}
@@ -82,7 +82,7 @@ func TestARefusedHandoffIsRepeatedSoon(t *testing.T) {
 	w := newWorld(t, "a", "alice")
 	w.view.DB = node.DBSize{Size: 1 << 30, Free: 128 << 20}
 	var seconds []int
-	w.Config.Handoff = func(context.Context, string, string, string) (uint64, error) {
+	w.Handoff = func(context.Context, string, string, string) (uint64, error) {
 		seconds = append(seconds, int(w.now.Sub(start).Seconds()))
 		if len(seconds) == 1 {
 			return 0, errors.New("another operation is running")
