@@ -72,7 +72,8 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 
 // movedLease reports whether a handoff got as far as moving the lease. If not, a failover may have chosen its target.
 func movedLease(o fsm.Operation) bool {
-	return o.Outcome == fsm.Done || slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepStart })
+	isStart := func(step fsm.Step) bool { return step.Name == fsm.StepStart }
+	return o.Outcome == fsm.Done || slices.ContainsFunc(o.Steps, isStart)
 }
 
 // Pending reports whether a changed node is still on trial: it has yet to run for upgrade.min_ready without a crash, or

@@ -91,7 +91,9 @@ func TestARerunWithOneBadInputReplacesNoFile(t *testing.T) {
 				return files.Read(t, f.path(KeysFile)) + files.Read(t, f.path(TemplateFile)) + files.Read(t, f.path(SnapshotFile))
 			}
 			before := contents()
-			good := Inputs{Keys: Text(newKey(t).Export()), Template: Text("max-clients = 2\n"), Snapshot: Text(binarySnapshot + "2")}
+			good := Inputs{
+				Keys: Text(newKey(t).Export()), Template: Text("max-clients = 2\n"), Snapshot: Text(binarySnapshot + "2"),
+			}
 			bad := good
 			spoil(&bad)
 			if err := install(bad); err == nil || contents() != before {
