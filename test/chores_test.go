@@ -195,11 +195,13 @@ func (c chores) handOverFrom(m *drill.Member) {
 // in which m3 is banned.
 func (c chores) replaceHost() {
 	t, m3 := c.T, c.m3
-	c.on(m3, "handoff", m3.ID, "--wait") // so that the old host has signed something
 	c.handOverFrom(m3)
 	c.on(c.m1, "members", "remove", m3.ID, "--yes")
 	c.Stop(m3)
-	box.Must(t, os.Rename(m3.Home, m3.Home+"-old")) // the checker still reads its ledger
+	oldHome, err := filepath.EvalSymlinks(m3.Home)
+	box.Must(t, err)
+	box.Must(t, os.Rename(oldHome, m3.Home+"-old")) // the checker still reads its ledger
+	box.Must(t, os.RemoveAll(m3.Home))              // a link, in the custom setup
 	c.on(c.m1, "members", "add", m3.ID)             // this invitation gets lost, so the operator repeats the line
 	c.on(c.m1, "members", "remove", m3.ID, "--yes")
 	c.snapshot(c.m2, c.m1)
@@ -218,6 +220,7 @@ func (c chores) replaceHost() {
 	m3.API = "https://" + api
 	box.EditConfig(t, m3, map[string]string{`\z`: "\n[raft]\n" + choresRaft + choresSections})
 	c.generateFinalizerKey(m3)
+	setup.LinkHome(t, m3.Home)
 	setup.Apply(t, m3.Home)
 	c.startMember(m3)
 	c.AwaitHealthy()
@@ -231,6 +234,12 @@ func (c chores) replaceHost() {
 	c.on(m3, "reload")
 	c.reboot(c.m1)
 	c.on(m3, "handoff", m3.ID, "--wait")
+	c.Eventually(time.Minute, "a block from the new host", func(context.Context) error {
+		if files.Read(t, filepath.Join(m3.Home, "ledger.jsonl")) == "" {
+			return errors.New("its ledger is empty")
+		}
+		return nil
+	})
 }
 
 // changeAddress follows "Change an address" in docs/operate.md, on the holder. The new name needs a new certificate.
