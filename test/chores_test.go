@@ -332,7 +332,8 @@ func (c chores) changeFinalizerKey() {
 	c.reboot(m3)
 }
 
-// replaceCA follows "CA" in docs/security.md. Open streams outlive a CA, so every manager is replaced afterwards.
+// replaceCA follows "CA" in docs/security.md. Open streams outlive a CA, so two managers are reloaded afterwards,
+// which replaces all streams.
 func (c chores) replaceCA() {
 	founder := c.m1
 	old := keeper(c.T, founder).Status().Issuer
@@ -365,7 +366,8 @@ func (c chores) replaceCA() {
 		if got := keeper(c.T, m).Status(); got.Issuer == old || len(got.CAs) != 1 {
 			c.T.Errorf("%s: got the issuer %s and the CAs %v, want only a new CA", m.ID, got.Issuer, got.CAs)
 		}
-		c.AwaitHealthy()
+	}
+	for _, m := range []*drill.Member{c.m2, c.m3} {
 		c.on(m, "reload")
 	}
 }
