@@ -375,3 +375,16 @@ func TestAResumedAttachUsesItsNewCommands(t *testing.T) {
 		t.Error("got no error for commands in place of an installed unit")
 	}
 }
+
+func TestAKilledDetachOfTheOnlyProducerIsFinished(t *testing.T) {
+	for at, more := 1, true; more; at++ {
+		model(t, setup{Producers: 1}, 0, func(w *world) {
+			w.expect(w.attach(fault{}), true, "")
+			more = w.detach(fault{"kill", at}).killed
+			time.Sleep(5 * time.Second)
+			if w.recordedStep() == Returning {
+				w.expect(w.detach(fault{}), true, "the old node produces")
+			}
+		})
+	}
+}

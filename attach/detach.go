@@ -98,6 +98,7 @@ func (m *move) switchBack(ctx context.Context, oldRunning bool) error {
 	}
 	ctx = context.WithoutCancel(ctx)
 	r.Produced = m.oldSigns
+	m.foundRunning = len(now.old) > 0
 	m.foundYielded = r.Step == Attached && now.state.yielded()
 	if !m.oldSigns {
 		r.Peers = r.Peers || now.state.Members != 1

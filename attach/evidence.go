@@ -162,8 +162,12 @@ func producedLocally(log []byte, block node.BlockInfo) answer {
 
 // producedSince reports whether a log shows a block produced after since.
 func producedSince(log []byte, since time.Time) bool {
+	return loggedSince(log, node.EventProduced, since)
+}
+
+func loggedSince(log []byte, kind node.EventKind, since time.Time) bool {
 	for e := range blockEvents(log) {
-		if e.Kind == node.EventProduced && e.Block.Slot.UnixMilli() > since.UnixMilli() {
+		if e.Kind == kind && e.Block.Slot.UnixMilli() > since.UnixMilli() {
 			return true
 		}
 	}

@@ -45,6 +45,7 @@ type move struct {
 	alone        bool // no other producer's blocks arrived before the move, so none are expected after it
 	wrongCluster bool // the cluster is on another chain
 	thirdMaySign bool // a node that belongs to neither side may be producing
+	foundRunning bool // the old node was running when this detach began
 	foundYielded bool // the cluster had yielded before this detach, so a fallback must not take over
 
 	oldSigns          bool // the old node signs blocks when it runs, so the move affects production

@@ -105,11 +105,13 @@ func (m *move) needsPause(ctx context.Context) bool {
 	case m.r.Relay, startsPaused(setup.settings):
 		return false
 	case err != nil:
-		return true
+		return m.detaching()
 	case len(accounts) == 0, m.r.PausedByArgument && setup.line.mentions("pause-on-startup"):
 		return false
+	case m.schedules == nil: // after a rollback, it starts as it ran a moment ago
+		return m.detaching()
 	}
-	return m.schedules == nil || compareKeys(*m.schedules, accounts, keys).matches
+	return compareKeys(*m.schedules, accounts, keys).matches
 }
 
 // checkProviders makes sure that each signature-provider of config.ini still has its private key. A keosd matters only

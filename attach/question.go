@@ -32,7 +32,8 @@ func (s *Steps) PlanDetach(ctx context.Context, r *Record, keep bool) ([]string,
 	}
 	planned.Produced = m.oldSigns
 	lines := planned.detachSummary(false)
-	if !m.oldSigns && len(now.setup.accounts) > 0 && r.staysPassive(now.setup) {
+	isPaused := r.Paused || r.PausedByArgument || startsPaused(now.setup.settings) || m.needsPause(ctx)
+	if !m.oldSigns && len(now.setup.accounts) > 0 && isPaused {
 		lines = append(lines, "It returns paused, and signs nothing until you resume it.")
 	}
 	lines = append(lines, m.notes...)

@@ -15,6 +15,10 @@ type Round struct{ Schedule, Ours []string }
 
 func (r Round) ours(account string) bool { return slices.Contains(r.Ours, account) }
 
+func (r Round) hasOthers() bool {
+	return slices.ContainsFunc(r.Schedule, func(account string) bool { return !r.ours(account) })
+}
+
 // gap returns the longest time between two of our windows; 0 if all slots or none are ours.
 func (r Round) gap() time.Duration {
 	if !slices.ContainsFunc(r.Schedule, r.ours) {

@@ -186,6 +186,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	s.verified = fresh && match.complete && err == nil && !paused
 	c.signed = max(c.signed, s.signed)
 	s.signed = c.signed
+	c.alone = c.alone || (len(s.round.Schedule) > 0 && !s.round.hasOthers())
 	if c.alone && s.signed > c.production.after {
 		return s, nil
 	}
@@ -220,11 +221,15 @@ func (c *oldNodeStart) awaitAdvance(n *running.Node, info node.Info, counts bool
 	if c.since(c.firstAnswer) < limit {
 		return fmt.Sprintf("it is at block %d, and has received none since its start", info.HeadNum), nil
 	}
+	file := c.r.Config
+	if c.oldSigns && c.canStartManager() { // the fallback sets it aside again
+		file = savedConfigPath(file)
+	}
 	peers := cmp.Or(strings.Join(dialedPeers(n.Settings), ", "), "none")
 	return "", &Problem{
 		fmt.Sprintf("the old node has received no block for %s, and is at block %d (its peers: %s)",
 			meter.FormatDuration(limit), info.HeadNum, peers),
-		"put peers that work into its config.ini, then repeat the command",
+		"put peers that work into " + file + ", then repeat the command",
 	}
 }
 
@@ -237,8 +242,13 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 	if c.logRead = c.Now(); c.r.Resumed && !c.resumed {
 		return missingBlock, c.resume(ctx)
 	}
-	if !producedSince(readLog(ctx, c.System, n), time.UnixMilli(c.production.after.UnixMilli())) {
+	log := readLog(ctx, c.System, n)
+	since := time.UnixMilli(c.production.after.UnixMilli())
+	if !producedSince(log, since) {
 		return missingBlock, nil
+	}
+	if c.round.hasOthers() && !c.alone && !loggedSince(log, node.EventReceived, since) {
+		return "it has no chain API, and its log shows no block of another producer", nil
 	}
 	c.Say("the old node produces: its log shows a new block")
 	return "", nil

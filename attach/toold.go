@@ -34,8 +34,9 @@ func (m *move) stopOwnNode(ctx context.Context) error {
 // startOld starts the old node with its own config.ini, and waits until it is confirmed to work.
 func (m *move) startOld(ctx context.Context) error {
 	r := m.r
-	if !m.oldSigns && !r.Paused {
-		r.Paused = m.needsPause(ctx)
+	if !m.oldSigns && !r.Paused && !m.foundRunning && m.needsPause(ctx) {
+		r.Paused = true
+		m.Say("the old node was a standby, and might sign: it gets pause-on-startup")
 	}
 	m.skipStrayCheck = r.Launched.IsZero()
 	r.Launched = cmp.Or(r.Launched, m.Now())

@@ -108,6 +108,10 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	steps.NoSigner = o.noSigner || othersYielded(ctx, r)
 	program, image := r.Program, r.Image
 	to := ""
+	result := "The old node is running again, with its old configuration."
+	if r.Step == attach.Preparing {
+		result = "The old node is left as it is."
+	}
 	err = withLock(ctx, steps, func(ctx context.Context) (err error) {
 		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 			return err
@@ -125,7 +129,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 			hint.Quote(to))
 		return nil
 	}
-	con.out.Line("The old node is running again, with its old configuration. The manager's home is kept: %s", to)
+	con.out.Line("%s The manager's home is kept: %s", result, to)
 	if files := keyFilesIn(to); len(files) > 0 {
 		con.printf("That folder still contains secret keys, in: %s", strings.Join(files, ", "))
 	}
