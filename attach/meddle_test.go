@@ -172,9 +172,10 @@ func runChangingHost(t *testing.T, seed uint64, counts map[string]int) {
 			})
 			time.Sleep(time.Duration(random.IntN(8)) * time.Second)
 			m := fault{Kind: pick(faults...), At: 1 + random.IntN(30)}
-			if m.Kind == "" {
+			switch m.Kind {
+			case "":
 				m.At = 0
-			} else if m.Kind == "misread" {
+			case "misread":
 				m.At = 1 + m.At/3
 			}
 			counts[w.commandOnChangingHost(m, plan, step, random.IntN(4) == 0)]++

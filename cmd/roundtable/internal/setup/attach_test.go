@@ -55,7 +55,8 @@ func TestARepeatedAttachUsesItsOwnFlags(t *testing.T) {
 		sameCluster bool
 	}{
 		"--nodeos": {
-			func(o *Options) { o.Nodeos = "/opt/nodeos" }, func(c *config.Config) string { return c.Node.Path }, "/opt/nodeos", true,
+			func(o *Options) { o.Nodeos = "/opt/nodeos" },
+			func(c *config.Config) string { return c.Node.Path }, "/opt/nodeos", true,
 		},
 		"--advertise": {
 			func(o *Options) { o.Advertise = "bp1" }, func(c *config.Config) string { return c.Manager.Advertise }, "bp1", true,
@@ -92,7 +93,8 @@ func TestARepeatedAttachJoinsInsteadOfFounding(t *testing.T) {
 	members := &inviters{}
 	host.Client = func(*tls.Config) *http.Client { return &http.Client{Transport: members} }
 	invite, _, _ := security.NewInvite()
-	join := security.Join{Member: "m4", APIs: []string{"https://well"}, CAs: []string{strings.Repeat("a", 64)}, Invite: invite}
+	cas := []string{strings.Repeat("a", 64)}
+	join := security.Join{Member: "m4", APIs: []string{"https://well"}, CAs: cas, Invite: invite}
 	opts.Cluster, opts.ID, opts.Join = "", "", join.Text()
 	err := Attach(t.Context(), host, opts) // the answer has no certificate, so it gets no further than the request
 	if !slices.Equal(members.asked, []string{"well"}) || IsComplete(opts.Home) {
