@@ -5,6 +5,7 @@ const (
 	votePause    = "a pause for the others' votes is respected"
 	recordOfVote = "no finalizer starts without its record of votes"
 	oldVotes     = "the vote does not move to an old record of votes"
+	staysOut     = "a removed machine stays out"
 )
 
 // The guards around votes: those of members in raft, and those of finalizers on the chain.
@@ -23,9 +24,15 @@ var _ = register(
 	},
 	mutant{
 		name: "leader: appends what an unconfirmed member forwards", guard: tokenNoVote, file: "cluster/propose_forward.go",
-		edits: []string{"state.MayPropose(from, cmd)", `state.MayPropose("", cmd)`},
+		edits: []string{".MayPropose(from, cmd)", `.MayPropose("", cmd)`},
 		pkg:   "cluster", by: []string{"TestVirtualUnconfirmed"},
 		world: "a member that was invited with a stolen token gives itself a vote",
+	},
+	mutant{
+		name: "restart: lifts a ban without the time of admission", guard: staysOut, file: "cluster/membership_admission.go",
+		edits: []string{"c.admissionState().Admitted(id)", "c.machine.view.Load().Admitted(id)"},
+		pkg:   "cluster", by: []string{"TestAReplacedMachineStaysOutOfARestartedMemberThatHasNoLeader"},
+		world: "a machine that was replaced elects a leader with its old vote",
 	},
 	mutant{
 		name: "api: a token confirms a member", guard: tokenNoVote, file: "api/members.go",
