@@ -16,16 +16,17 @@ var strictParser = regexp.MustCompile(`pem\.Decode\(|AppendCertsFromPEM\(|X509Ke
 
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
-	"attach/guard.go":                       "the guard file is ours",
-	"attach/keys.go":                        "gate.ParseKeys decodes",
-	"attach/record.go":                      "the record is ours",
-	"attach/untrusted.go":                   "the guard file and the drop-in are ours",
-	"cmd/roundtable/internal/setup/copy.go": "it copies bytes",
-	"internal/feature/alert/alert.go":       "the file is built in",
-	"kube/pod.go":                           "the kubelet writes the files",
-	"manager/reach.go":                      "security.LoadCA decodes",
-	"security/request.go":                   "a request comes from a program",
-	"watch/watch.go":                        "it detects any change",
+	"attach/guard.go":                         "the guard file is ours",
+	"attach/keys.go":                          "gate.ParseKeys decodes",
+	"attach/record.go":                        "the record is ours",
+	"attach/untrusted.go":                     "the guard file and the drop-in are ours",
+	"cmd/roundtable/internal/setup/attach.go": "gate.ParseKeys and security.ParseCertificates decode",
+	"cmd/roundtable/internal/setup/copy.go":   "it copies bytes",
+	"internal/feature/alert/alert.go":         "the file is built in",
+	"kube/pod.go":                             "the kubelet writes the files",
+	"manager/reach.go":                        "security.LoadCA decodes",
+	"security/request.go":                     "a request comes from a program",
+	"watch/watch.go":                          "it detects any change",
 }
 
 // notForUsers are the folders whose programs read no file of a user, or only through package config.
