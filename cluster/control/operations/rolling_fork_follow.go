@@ -74,6 +74,9 @@ func (p *planView) catchUpUpgrade() *fsm.Roll {
 	if !ok || fork.Outcome == fsm.Running || p.millis()-fork.Ended > fsm.MaxWait {
 		return nil
 	}
+	if !listsAllSince(p.state, fork.Ended) { // an attempt that was canceled or did harm may have been forgotten
+		return nil
+	}
 	if p.state.Cluster.Maintenance || disrupted(p.state) || lastUpgrade(p.state).Outcome == fsm.Running {
 		return nil
 	}
@@ -88,6 +91,12 @@ func (p *planView) catchUpUpgrade() *fsm.Roll {
 		return &fsm.Roll{Members: []string{id}, Limit: fork.Roll.Limit, Upgrade: &fsm.Upgrade{Tag: u.Tag, SHA256: u.SHA256}}
 	}
 	return nil
+}
+
+// listsAllSince reports whether the state's list still has every operation that began after a time. The list drops its
+// oldest finished operation first.
+func listsAllSince(s *fsm.State, at int64) bool {
+	return slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool { return o.Outcome != fsm.Running && o.Started <= at })
 }
 
 // maxCatchUpTries spreads the attempts over half an hour. After that, the alert about different versions remains.
