@@ -4,7 +4,7 @@ func (c PutBackup) minVersion() uint32 { return versionIf(12, c.From != "") }
 
 // moveBackup lists a backup in the repository where a scan has found it, which may be its former one with a new name,
 // or a copy of that. The entry keeps its settings and any known damage, but no verification, since these may be other
-// bytes. A failed or expired backup never moves, so that no sweep deletes it from a copy.
+// bytes. The scan may pin it. A failed or expired backup never moves, so that no sweep deletes it from a copy.
 func (s *State) moveBackup(e Entry, found Backup, from string) error {
 	b, listed := s.Backups[found.ID]
 	switch {
@@ -23,6 +23,7 @@ func (s *State) moveBackup(e Entry, found Backup, from string) error {
 		}
 	}
 	b.Repository = found.Repository
+	b.Pinned = b.Pinned || found.Pinned
 	b.Verified = 0
 	b.Trial = false
 	s.Backups = withKey(s.Backups, b.ID, b)

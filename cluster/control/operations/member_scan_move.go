@@ -18,12 +18,17 @@ func isListedElsewhere(s *fsm.State, found fsm.Backup) bool {
 }
 
 // moveFound moves the catalogue's entries of backups to the repository in which a scan has found them, if no member
-// has their former repository any more. It returns a suffix for the scan's summary.
-func (c *taskMember) moveFound(ctx context.Context, j *stepRun, found []fsm.Backup) (summary string, err error) {
+// has their former repository any more. unknown are the scan's other finds. It returns a suffix for the scan's summary.
+func (c *taskMember) moveFound(ctx context.Context, j *stepRun, found, unknown []fsm.Backup) (summary string, err error) {
+	if len(found) == 0 {
+		return "", nil
+	}
 	s, _ := c.cluster.View()
+	expiring := c.expiringAfterScan(s, found, unknown)
 	byName := map[string][]fsm.Backup{}
 	for _, b := range found {
 		name := s.Backups[b.ID].Repository
+		b.Pinned = expiring[b.ID] // this may be the last copy, and the operator may have come for it
 		byName[name] = append(byName[name], b)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -44,13 +49,35 @@ func (c *taskMember) moveFound(ctx context.Context, j *stepRun, found []fsm.Back
 	return summary, nil
 }
 
+// expiringAfterScan returns the ids of the backups that would expire at once if the scanned repository listed them all.
+func (c *taskMember) expiringAfterScan(s *fsm.State, found, unknown []fsm.Backup) map[string]bool {
+	repository := found[0].Repository
+	after := *s
+	after.Backups = maps.Clone(s.Backups)
+	for _, b := range found {
+		listed := s.Backups[b.ID]
+		listed.Repository = repository
+		after.Backups[b.ID] = listed
+	}
+	for _, b := range unknown {
+		b.State = fsm.BackupDone
+		after.Backups[b.ID] = b
+	}
+	expiring := map[string]bool{}
+	for _, e := range planRetention(&after, repository, c.backups.Expired, c.now()) {
+		expiring[e.ID] = true
+	}
+	return expiring
+}
+
 // moveFrom moves the backups of one former repository, after the same checks as for unknown ones.
 func (c *taskMember) moveFrom(ctx context.Context, j *stepRun, s *fsm.State, name string, list []fsm.Backup) (string, error) {
 	refused, err := c.inspectFound(ctx, s, list, j.report)
 	if err != nil {
 		return "", err
 	}
-	moved, refusals := 0, ""
+	var moved, pinned int
+	var refusals string
 	for i, b := range list {
 		why := refused[i]
 		if why == nil {
@@ -61,9 +88,16 @@ func (c *taskMember) moveFrom(ctx context.Context, j *stepRun, s *fsm.State, nam
 			refusals += fmt.Sprintf("; %s stays there: %v", b.ID, why)
 		case why != nil:
 			return "", why
+		case b.Pinned:
+			moved++
+			pinned++
 		default:
 			moved++
 		}
 	}
-	return fmt.Sprintf("; %d taken over from repository %q%s", moved, name, refusals), nil
+	summary := fmt.Sprintf("; %d taken over from repository %q", moved, name)
+	if pinned > 0 {
+		summary += fmt.Sprintf(", %d of them pinned, because they would expire at once (roundtable backup unpin)", pinned)
+	}
+	return summary + refusals, nil
 }

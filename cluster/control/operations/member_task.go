@@ -415,7 +415,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	}, j.report)
 	var moves string
 	if err == nil {
-		moves, err = c.moveFound(ctx, j, elsewhere)
+		moves, err = c.moveFound(ctx, j, elsewhere, unknown)
 	}
 	seen := 0
 	for err == nil && seen < len(unknown) {

@@ -419,6 +419,31 @@ func TestAScanTakesOverTheBackupsOfAFormerRepository(t *testing.T) {
 	}
 }
 
+func TestAScanPinsTheBackupsThatTheirNewRepositoryWouldNotKeep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(a *memberFixture, v *fakeVault) {
+			v.expired = []string{"january"}
+			for i, id := range []string{"january", "february", "march"} {
+				b := fsm.Backup{ID: id, Copies: fsm.CopiesData, Of: someStored, Created: int64(1 + i)}
+				v.scans = append(v.scans, b)
+				b.Repository = "former"
+				b.State = fsm.BackupDone
+				a.group.Set(func(s *fsm.State) { s.Backups[id] = b })
+			}
+		})
+		advanceTime(3 * time.Second)
+		s, _ := a.group.View()
+		for id, want := range map[string]bool{"january": true, "february": false, "march": false} {
+			if got := s.Backups[id]; got.Repository != "main" || got.Pinned != want {
+				t.Errorf("got %s in %q and pinned: %v, want it in main and pinned: %v", id, got.Repository, got.Pinned, want)
+			}
+		}
+		if got, want := a.last().Text, "1 of them pinned"; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	})
+}
+
 // TestAScanOfMoreThanFit: of more backups than the catalogue holds the newest are taken, and new ones can still be made; another scan changes
 // nothing, and one whose newest backups find no room does not pass for done.
 func TestAScanOfMoreThanFit(t *testing.T) {
