@@ -295,6 +295,9 @@ func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
 	if o, ok := state.HandoffOf(s.cfg.Self); ok && o.Handoff.To == s.cfg.Self {
 		c.operation = o.ID
 	} else if state.Lease.Open() && !s.isHolder(state) {
+		if err := s.checkHasFinalBlock(state); err != nil {
+			return c, err
+		}
 		if c.operation, err = s.startSafeHandoff(r, s.cfg.Self); err != nil {
 			return c, err
 		}
@@ -314,6 +317,20 @@ func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
 		return s.isHolder(state), nil
 	}
 	return c, nil
+}
+
+// checkHasFinalBlock refuses to move a vacant lease to this member if its node lacks our last final block. A handoff
+// would count as an operator's consent to give up that block, which a script's resume is not [L17].
+func (s *Server) checkHasFinalBlock(state *fsm.State) error {
+	l := state.Lease
+	holderCanSign := l.Last >= chain.SlotAt(s.cfg.Now().UnixMilli()) && state.Members[l.Holder].Incarnation == l.Incarnation
+	own := s.cfg.Cluster.Peers()[s.cfg.Self].Report
+	hasBlock := !own.Forked && own.Head.Slot >= state.Final.Slot
+	if holderCanSign || hasBlock {
+		return nil
+	}
+	return conflict(fsm.ErrHandoff.Rule, "the node lacks our last final block",
+		"start a node with newer data; to abandon those blocks, as in an agreed rollback, run: roundtable handoff "+s.cfg.Self)
 }
 
 // haltNode moves production away, puts this member into maintenance, and stops its node.
