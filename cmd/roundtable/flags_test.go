@@ -74,6 +74,27 @@ func TestAnEmptyValueIsNotTakenForAll(t *testing.T) {
 	mustRun(t, "maintenance", "on", "--token", "", "--server", f.URL)
 }
 
+func TestAnEmptyValueIsLeftOutWhereThatIsHarmless(t *testing.T) {
+	for _, args := range [][]string{
+		{"backup", "create", "--member", "", "--repository", ""},
+		{"backup", "verify", "b1", "--member", ""},
+		{"backup", "list", "--kind", "", "--member", ""},
+		{"job", "logs", "pay", "--member", ""},
+		{"events", "--kind", ""},
+		{"logs", "b", "--level", ""},
+		{"status", "--context", ""},
+		{"plan", "add", "nightly", "--every", "1d", "--cron", ""},
+	} {
+		f := newFakeAPI(t)
+		if _, _, errs := command(append(args, "--server", f.URL)...); strings.Contains(errs, " is empty") {
+			t.Errorf("%q: got %q, want no complaint about the value", args, errs)
+		}
+	}
+	if _, _, errs := command("drill", "nonsense", "--nodeos", "", "--json", ""); strings.Contains(errs, " is empty") {
+		t.Errorf("drill: got %q, want no complaint about the value", errs)
+	}
+}
+
 func TestAnUpgradeAtBlockZeroDoesNotStartNow(t *testing.T) {
 	f := newFakeAPI(t)
 	if code, _, errs := command("upgrade", "v2", "--yes", "--at-block", "0", "--server", f.URL); code != exit.Usage || f.changed() {
