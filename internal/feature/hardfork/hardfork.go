@@ -68,7 +68,8 @@ func LeftBehind(s *fsm.State, fork fsm.Operation, id string) bool {
 // Benched reports whether a member must not get the lease, because it would continue the chain with the version from
 // before a hard fork that the others have just passed.
 func Benched(s *fsm.State, id string, now time.Time) bool {
-	fork, ok := Passed(s.Remembered()) // after a long wait, the next operation pushes it off the list
+	// After a long wait, the next operation pushes a hard fork off the list of operations.
+	fork, ok := Passed(s.Remembered())
 	if !ok || fork.Current().Name == fsm.StepFork { // during that step, the lease has rules of its own
 		return false
 	}
