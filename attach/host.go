@@ -21,8 +21,9 @@ type System struct {
 	Proc running.Proc
 	Etc  string // /etc
 
-	fakeHost    host   // replaces the machine in tests
-	passedTrial string // identifies the two programs whose trial last succeeded; see compareOldProgram
+	fakeHost     host   // replaces the machine in tests
+	passedTrial  string // identifies the two programs whose trial last succeeded; see compareOldProgram
+	passedConfig string // identifies the old config.ini that nodeos last accepted; see checkOldConfigLoads
 }
 
 // ThisSystem returns a System for the local machine that uses run to run programs.

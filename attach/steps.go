@@ -52,7 +52,7 @@ func (m *move) list() [stepCount]step {
 			undo:   m.startOld,
 		},
 		ownNodeStep: {
-			checks: []check{m.checkProgram, m.checkPeers},
+			checks: []check{m.checkProgram, m.checkOldConfigLoads, m.checkPeers},
 			act:    m.startOwnNode,
 			undo:   m.stopOwnNode,
 		},
