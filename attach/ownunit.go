@@ -31,5 +31,8 @@ func tmpfilesFile(home string) string {
 func (r *Record) unit() string { return instance.Of(r.Home).Unit() }
 
 func (r *Record) logHint() string {
+	if r.Manager.Start != "" { // no unit, so no journal
+		return "see its log, which goes where --manager-start sends its output"
+	}
 	return "see its log: journalctl -u " + instance.Of(r.Home).Service()
 }

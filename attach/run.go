@@ -211,7 +211,8 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 		if err := m.leaveCluster(ctx); err != nil {
 			return m.wrapFailure(ctx, errors.Join(reason, err), hint)
 		}
-		hint = "to try again, get a new join string: roundtable members add " + m.r.Member
+		hint = "this join string is used up: before you try again, get a new one on another member: " +
+			"roundtable members add " + m.r.Member
 	}
 	var err error
 	switch {
@@ -223,7 +224,19 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 	if err == nil && leaves {
 		err = m.undo(ctx, homeStep)
 	}
-	return m.wrapFailure(ctx, errors.Join(reason, err), hint)
+	failure := &Stopped{errors.Join(reason, err), m.describeSigners(ctx), hint}
+	if leaves {
+		failure.Now += " " + m.r.Member + " has left the cluster."
+	} else if state.Needed && err == nil {
+		failure.Now += " " + m.r.Member + " is still a member, and the others have no quorum until you attach or detach it."
+	}
+	if p, ok := errors.AsType[*Problem](failure.Err); ok && p.Hint != "" {
+		failure.Hint = p.Hint
+		if leaves { // the problem's own hint may be to repeat the command
+			failure.Hint += "; " + hint
+		}
+	}
+	return failure
 }
 
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
