@@ -139,6 +139,11 @@ func runAttach(
 	if err := setup.CheckRepeatedAttach(l); err != nil {
 		return err
 	}
+	if _, err := steps.Cluster.State(ctx); err != nil { // a manager that a killed attach has left may hold the ports
+		if err := checkManagerPorts(ctx, l); err != nil {
+			return err
+		}
+	}
 	printCluster(con.err, cluster, home)
 	items := append(plan.Lines(), "ports: "+l.Ports())
 	if l.Join != "" {
