@@ -63,6 +63,8 @@ func (m *move) decideRole(now *survey) {
 	m.oldSigns = m.r.Produced
 	switch {
 	case m.r.Produced, m.r.staysPassive(now.setup):
+	case now.schedules == nil && m.planning: // detach may yet start the manager
+		m.note("if the chain now requires the old node's key, the cluster yields to it; if that stays unknown, it starts paused")
 	case now.schedules == nil:
 		m.note("cannot determine which key the chain requires: the old node will start paused")
 	case compareKeys(*now.schedules, now.setup.accounts, now.setup.keys).matches:
@@ -139,7 +141,7 @@ func (m *move) checkChain(_ context.Context, now *survey) error {
 	if !m.detaching() && now.chainID != "" {
 		old = now.chainID
 	}
-	differs := cluster != "" && old != "" && !strings.EqualFold(cluster, old)
+	differs := chainsDiffer(cluster, old)
 	switch {
 	case differs && m.detaching():
 		return &Problem{
@@ -160,6 +162,9 @@ func (m *move) checkChain(_ context.Context, now *survey) error {
 	}
 	return nil
 }
+
+// chainsDiffer reports whether two chain IDs are both known, and not the same.
+func chainsDiffer(a, b string) bool { return a != "" && b != "" && !strings.EqualFold(a, b) }
 
 // checkData makes sure that the old node would find the data that the member's node has kept up to date.
 func (m *move) checkData(now *survey) error {
@@ -197,7 +202,7 @@ func (m *move) checkOldAccounts(now *survey) error {
 	file := m.r.oldConfigPath()
 	own, cluster := now.setup.accounts, now.state.Ours
 	if len(own) == 0 {
-		return &Problem{"the old node has no producer-name", "put it back into " + file}
+		return &Problem{"the old node has no producer-name", "put it into " + file + ", even if a command line has it"}
 	}
 	for _, account := range cluster {
 		if !slices.Contains(own, account) {
@@ -270,13 +275,20 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 		return nil
 	}
 	setup := now.setup
-	if err := setup.checkProviders(ctx, m.r, m.oldSigns); err != nil {
+	required := m.requiredKeys(ctx, now, setup.accounts)
+	signsWith := func(key string) bool {
+		isRequired := slices.ContainsFunc(required, func(p node.Producer) bool {
+			return slices.ContainsFunc(p.Keys, func(listed string) bool { return canonicalKey(listed) == key })
+		})
+		return m.oldSigns && (isRequired || len(required) == 0)
+	}
+	if err := setup.checkProviders(ctx, m.r, signsWith); err != nil {
 		return err
 	}
 	if now.schedules == nil && m.oldSigns {
 		return m.cannotTell(now, "which keys the chain requires, because this member's node does not answer", repairNodeHint)
 	}
-	for _, producer := range m.requiredKeys(ctx, now, setup.accounts) {
+	for _, producer := range required {
 		switch {
 		case hasKey(producer, setup.keys):
 		case m.oldSigns:

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/node"
 	"roundtable/node/options"
 )
 
@@ -59,6 +60,9 @@ func TestDetachRefusesBeforeItAsksAndBeforeItStopsAnything(t *testing.T) {
 		"a stale peer": {setup{Peer: true}, func(w *world) { w.meddle("outdate the peer") }, "(203.0.113.99:9876)"},
 		"no peer but a member that dials it": {
 			setup{Peer: true}, func(w *world) { w.editOldConfig("p2p-peer", "# p2p-peer") }, "has no p2p-peer-address",
+		},
+		"no peer but its own port": {
+			setup{Peer: true}, func(w *world) { w.editOldConfig(relayPeer, ownPort) }, "would receive no blocks",
 		},
 		"a port that the relay does not dial": {
 			setup{},
@@ -357,7 +361,7 @@ func TestAProviderWithoutItsPrivateKeyIsRefused(t *testing.T) {
 		"K2=KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest": false,
 	} {
 		setup := oldSetup{settings: []options.Setting{{Key: "signature-provider", Value: m.concrete(provider)}}}
-		err := setup.checkProviders(t.Context(), &Record{}, true)
+		err := setup.checkProviders(t.Context(), &Record{}, func(string) bool { return true })
 		if (err == nil) != works {
 			t.Errorf("%s: got %v, want it to work: %t", provider, err, works)
 		}
@@ -386,5 +390,111 @@ func TestAKilledDetachOfTheOnlyProducerIsFinished(t *testing.T) {
 				w.expect(w.detach(fault{}), true, "the old node produces")
 			}
 		})
+	}
+}
+
+func TestDetachAfterAKilledAttachLeavesAnotherChainsClusterAlone(t *testing.T) {
+	model(t, setup{Role: "spare"}, 0, func(w *world) {
+		var p *Plan
+		w.do(func() { p, w.chainID = w.plan(), "73e4385a" })
+		p.record.Produced = true
+		w.attachWith(fault{"kill", 5}, p) // its manager has been started
+		time.Sleep(5 * time.Second)
+		r, err := ReadRecord(w.home)
+		w.must(err)
+		o := w.command("detach", fault{"start", 1}, r, func(ctx context.Context, s *Steps) (string, error) {
+			if state, err := s.Cluster.State(ctx); err != nil || !state.Voter {
+				w.t.Errorf("got %v and a vote: %t, want a manager that has joined", err, state.Voter)
+			}
+			return s.Detach(ctx, r, false)
+		})
+		w.expect(o, true, "is left as it is")
+		w.do(func() {
+			if w.yieldedAt != 0 || w.member {
+				w.violate("got a yield: %t, and a membership: %t; want neither", w.yieldedAt != 0, w.member)
+			}
+		})
+	})
+}
+
+func TestAKilledDetachGoesBackIfTheOldNodeCannotStart(t *testing.T) {
+	for _, s := range []setup{{}, {Fewer: 2}} {
+		tried := 0
+		for at, more := 1, true; more; at++ {
+			model(t, s, 0, func(w *world) {
+				w.expect(w.attach(fault{}), true, "")
+				more = w.detach(fault{"kill", at}).killed
+				time.Sleep(5 * time.Second)
+				var isOutage bool
+				w.do(func() {
+					isOutage = more && len(w.signers()) == 0 && w.old() == nil
+					w.uninstalled = true
+				})
+				if !isOutage {
+					return
+				}
+				tried++
+				if _, err := w.planDetach(); err != nil {
+					w.t.Errorf("killed at step %d: got %v before the question, want the command to go on", at, err)
+				}
+				w.expect(w.detach(fault{}), false, onlyClusterSigns)
+			})
+		}
+		if tried == 0 {
+			t.Error("got no kill that left nobody signing")
+		}
+	}
+}
+
+func TestTheQuestionDoesNotPromiseAPauseThatIsNotDecided(t *testing.T) {
+	model(t, setup{Role: "spare"}, 0, func(w *world) {
+		w.expect(w.attach(fault{}), true, "")
+		w.do(func() { w.managerEnd = time.Now() })
+		time.Sleep(5 * time.Second)
+		got, err := w.planDetach()
+		if err != nil || !strings.Contains(got, "the cluster yields to it") || strings.Contains(got, "returns paused") {
+			w.t.Errorf("got %v and this question, want it to say that the old node may take over:\n%s", err, got)
+		}
+	})
+}
+
+func TestTheOldSetupIncludesWhatItsStartCommandStarts(t *testing.T) {
+	const args = "--producer-name mybp --signature-provider K1=KEY:SECRET --p2p-peer-address c:3"
+	const mounted = `"Mounts":[{"Type":"bind","Source":"DIR/scripts","Destination":"/opt/bp"}]`
+	for name, c := range map[string]struct {
+		owner           Owner
+		command, answer string
+	}{
+		"a user's unit": {
+			Owner{Start: "systemctl --user --machine=bp@ start nodeos.service"},
+			"systemctl --user --machine=bp@ show", "ExecStart={ argv[]=/usr/bin/nodeos " + args + " }",
+		},
+		"a container": {Owner{Start: "podman start bp"}, "podman inspect", `[{"Args":["-c","nodeos ` + args + `"]}]`},
+		"a script that a container mounts": {
+			Owner{Engine: "docker", Container: "1"}, "docker inspect", `[{"Path":"/opt/bp/start.sh",` + mounted + `}]`,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t, "")
+			m.write("scripts/start.sh", m.concrete("exec nodeos "+args))
+			m.answers[c.command] = m.concrete(c.answer)
+			r := &Record{Config: m.dir + "/etc/config.ini", Owner: c.owner, Manager: Manager{UID: os.Geteuid()}}
+			setup, err := m.system.readOldSetup(t.Context(), r)
+			must(t, err)
+			m.contains(fmt.Sprint(setup.accounts, slices.Compact(setup.keys), setup.peers), "[mybp] [K1] [c:3]")
+		})
+	}
+}
+
+func TestOnlyTheKeosdOfARequiredKeyMatters(t *testing.T) {
+	m := newMachine(t, producerINI+"signature-provider = K2=KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest\n")
+	r := &Record{Config: m.dir + "/etc/config.ini", Produced: true}
+	for key, want := range map[string]string{m.key(0): "", m.key(1): "its keosd does not have"} {
+		setup, err := m.system.readOldSetup(t.Context(), r)
+		must(t, err)
+		now := &survey{setup: setup, schedules: &node.Schedules{}}
+		now.schedules.Active.Producers = []node.Producer{{Name: "mybp", Threshold: 1, Keys: []string{key}}}
+		s := &Steps{System: m.system, Say: t.Logf}
+		wantRefusal(t, m.symbolic(key), s.newMove(r, "detach").checkKeys(t.Context(), now), want)
 	}
 }

@@ -17,12 +17,16 @@ import (
 
 // container holds the fields of `docker inspect` that attach needs.
 type container struct {
-	ID         string
-	Name       string
-	Path       string // of its first program
-	Args       []string
-	State      struct{ Status string }
-	Config     struct{ Image string }
+	ID     string
+	Name   string
+	Path   string // of its first program
+	Args   []string
+	Image  string // its ID
+	State  struct{ Status string }
+	Config struct {
+		Image string
+		Env   []string
+	}
 	Mounts     []mount
 	HostConfig struct {
 		AutoRemove    bool
@@ -38,17 +42,20 @@ type container struct {
 }
 
 type mount struct {
-	Type   string // bind or volume
-	Name   string // of a volume
-	Source string // on the host
+	Type        string // bind or volume
+	Name        string // of a volume
+	Source      string // on the host
+	Destination string
 
 	device string // the host's folder, for a volume that only stands for it
 }
 
 type network struct {
-	NetworkID string
-	IPAddress string
-	Aliases   []string
+	NetworkID   string
+	IPAddress   string
+	IPPrefixLen int
+	Gateway     string
+	Aliases     []string
 }
 
 func isEngine(program string) bool { return program == "docker" || program == "podman" }
@@ -165,19 +172,12 @@ func (s *System) findContainer(ctx context.Context, r *Record) (*container, erro
 // findContainerByData finds the container for a record without a name: the only nodeos that mounts the node's files.
 func (s *System) findContainerByData(ctx context.Context, r *Record, recreate string) (*container, error) {
 	o := r.Owner
-	ids, err := s.Run(ctx, o.Engine, "ps", "--all", "--quiet", "--no-trunc")
+	all, err := s.listContainers(ctx, o.Engine)
 	if err != nil {
 		return nil, err
 	}
 	var found []*container
-	for id := range strings.FieldsSeq(ids) {
-		c, err := s.inspectContainer(ctx, o.Engine, id)
-		if errors.Is(err, errNoContainer) { // removed since the listing
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
+	for _, c := range all {
 		if c.unmounted(r) == "" && c.mentionsNodeos() {
 			found = append(found, c)
 		}
@@ -192,6 +192,25 @@ func (s *System) findContainerByData(ctx context.Context, r *Record, recreate st
 		fmt.Sprintf("the %s no longer exists, and both %s and %s mount its data", o, found[0].name(), found[1].name()),
 		"remove the container that is not the node",
 	}
+}
+
+// listContainers returns all containers of an engine.
+func (s *System) listContainers(ctx context.Context, engine string) (all []*container, err error) {
+	ids, err := s.Run(ctx, engine, "ps", "--all", "--quiet", "--no-trunc")
+	if err != nil {
+		return nil, err
+	}
+	for id := range strings.FieldsSeq(ids) {
+		c, err := s.inspectContainer(ctx, engine, id)
+		if errors.Is(err, errNoContainer) { // removed since the listing
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	return all, nil
 }
 
 // currentOwner returns the record's owner with the container that stands for it now. After an error, it returns the

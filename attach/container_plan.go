@@ -89,5 +89,5 @@ func (p *Plan) listContainerPeers() {
 
 func isContainerName(host string) bool {
 	hasNoDomain := !strings.Contains(host, ".") && net.ParseIP(host) == nil && host != "localhost"
-	return hasNoDomain || strings.HasSuffix(host, ".docker.internal") || strings.HasSuffix(host, ".containers.internal")
+	return hasNoDomain || isNameOfHost(host)
 }

@@ -52,7 +52,8 @@ func (m *move) detach(ctx context.Context) error {
 // node: if it is down, somebody else has stopped it.
 func (m *move) undoPreparation(ctx context.Context, oldRunning bool) error {
 	state, _ := m.state(ctx)
-	if oldRunning && m.oldSigns && state.holder() != "" {
+	isForeign := chainsDiffer(state.ChainID, m.r.ChainID)
+	if oldRunning && m.oldSigns && state.holder() != "" && !isForeign {
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return err
 		}
@@ -82,6 +83,10 @@ func (m *move) switchBack(ctx context.Context, oldRunning bool) error {
 		return err
 	}
 	now, err := m.checkDetach(ctx)
+	isManagerLeftStopped := m.NoSigner || m.noMemberCanSign()
+	if err != nil && isManagerLeftStopped && m.mayEndOutage(now.state) {
+		now, err = m.checkWithManager(ctx, err)
+	}
 	if err == nil && !oldRunning && now.state.holder() != "" {
 		err = m.awaitGap(ctx, m.round)
 		if err == nil {
@@ -140,6 +145,21 @@ func (m *move) checkDetach(ctx context.Context) (*survey, error) {
 // has left neither side signing.
 func (m *move) endsOutage(state State) bool {
 	return m.oldSigns && m.r.Step != Attached && state.Members > 0 && state.holder() == "" && !m.thirdMaySign
+}
+
+// mayEndOutage is endsOutage for a manager that an interrupted run has stopped, and that could be started.
+func (m *move) mayEndOutage(state State) bool {
+	return m.oldSigns && m.r.Step != Attached && state.Members == 0 && m.canStartManager()
+}
+
+// checkWithManager starts the manager after a refusal, and repeats the checks: only it can take production back.
+func (m *move) checkWithManager(ctx context.Context, refusal error) (*survey, error) {
+	if err := m.startManager(ctx); err != nil {
+		return &survey{}, errors.Join(refusal, err)
+	}
+	m.awaitNodeStart(ctx)
+	m.awaitNode(ctx, true, stuckTimeout)
+	return m.checkDetach(ctx)
 }
 
 // ensureManager starts the manager if necessary, since only it can report the cluster's state. If the manager does not

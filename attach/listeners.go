@@ -120,6 +120,7 @@ func (m *portMap) move(ctx context.Context, l listener) (listener, error) {
 	l.host, l.port, _ = net.SplitHostPort(outer)
 	m.taken = append(m.taken, l.port)
 	if isPublished {
+		m.plan.p2pPublished = m.plan.p2pPublished || l.option == "p2p-listen-endpoint"
 		m.plan.Settings.change("%s: %s, where %s was published", l.option, outer, inner)
 	} else {
 		m.plan.Settings.change("%s: %s, for this host only, because %s was not published", l.option, outer, inner)

@@ -26,6 +26,8 @@ const (
 	stateTrialTimeout = 2 * time.Minute // canReadState takes a few seconds
 
 	nodeosFlagHint = "; or, if the old node now starts a different binary, specify it: roundtable detach --nodeos PATH"
+	imageHint      = "keep the container stopped: roundtable detach --keep-production; " +
+		"or specify a copy of its nodeos on this host: roundtable detach --nodeos PATH"
 )
 
 // recordProgram records which nodeos binary detach will revert to. If the operator names a script, it is assumed to be
@@ -35,6 +37,7 @@ func (p *Plan) recordProgram() {
 	r.Program = p.Program
 	if n.Container != "" {
 		r.Image = releaseVersion(p.info.Version)
+		r.ImageID = p.container.Image
 	} else if _, script := readScript(p.Program); !script && filepath.IsAbs(n.Program) {
 		r.Program = n.Program
 	}
@@ -72,10 +75,24 @@ func (m *move) compareOldProgram(ctx context.Context) (doubt *Problem, err error
 	if r.Owner.Container == "" && fsutil.SameFile(old.Path, current.Path) {
 		return nil, nil
 	}
+	replaced, err := m.System.replacedImage(ctx, r)
+	if err != nil {
+		return unknownImage(r, err), nil
+	}
 	// A trial takes seconds, which the gap before our window may not have. So it is repeated only for other files.
 	trial := fmt.Sprint(r.Image, fileIdentity(old.Path), fileIdentity(current.Path))
+	if replaced != nil {
+		trial += replaced.Image
+	}
 	if m.System.passedTrial == trial {
 		return nil, nil
+	}
+	image := r.Image
+	if replaced != nil {
+		image, err = m.System.imageVersion(ctx, r.Owner.Engine, replaced)
+	}
+	if err != nil {
+		return unknownImage(r, err), nil
 	}
 	version := "of unknown version"
 	if state, err := m.state(ctx); err == nil {
@@ -84,13 +101,17 @@ func (m *move) compareOldProgram(ctx context.Context) (doubt *Problem, err error
 		}
 	}
 	err = r.Manager.asUser(func() (err error) {
-		doubt, err = m.compareBinaries(ctx, old, current, version)
+		doubt, err = m.compareBinaries(ctx, old, current, version, image)
 		return err
 	})
 	if doubt == nil && err == nil {
 		m.System.passedTrial = trial
 	}
 	return doubt, err
+}
+
+func unknownImage(r *Record, err error) (doubt *Problem) {
+	return &Problem{fmt.Sprintf("which nodeos the %s has now (%v)", r.Owner, err), imageHint}
 }
 
 // fileIdentity returns a text that changes when a file is edited or replaced.
@@ -102,16 +123,18 @@ func fileIdentity(path string) string {
 	return fmt.Sprint(stat.Dev, stat.Ino, stat.Size, stat.Ctim)
 }
 
-// compareBinaries implements compareOldProgram for two different files. version is the version of the running binary.
-func (m *move) compareBinaries(ctx context.Context, old, current node.Program, version string) (doubt *Problem, err error) {
+// compareBinaries implements compareOldProgram for two different files. version is the version of the running binary,
+// and image that of the old node's container, if known.
+func (m *move) compareBinaries(
+	ctx context.Context, old, current node.Program, version, image string,
+) (doubt *Problem, err error) {
 	r := m.r
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
 	oldVersion, where := releaseVersion(out), old.Path
 	if r.Owner.Container != "" {
-		oldVersion, where = cmp.Or(r.Image, oldVersion), "in the "+r.Owner.String()
-		fixHint = "keep the container stopped: roundtable detach --keep-production; " +
-			"or specify a copy of its nodeos on this host: roundtable detach --nodeos PATH"
+		oldVersion, where = cmp.Or(image, oldVersion), "in the "+r.Owner.String()
+		fixHint = imageHint
 	} else if cannotRun(err) {
 		return nil, &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), fixHint}
 	}

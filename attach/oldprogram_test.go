@@ -29,6 +29,7 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 	const refused = "refused: "
 	for name, c := range map[string]struct {
 		old, image string
+		newImage   string // what the nodeos of a container that was recreated from another image prints; "!" if it fails
 		want       []string
 	}{
 		"the same version":  {old: nodeos("v1.2.2", "a"), want: []string{"!nodeos"}},
@@ -42,6 +43,15 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 			old: nodeos("v1.2.2", "a"), image: "v1.1.5", want: []string{"v1.1.5", "container bp", refused + "cannot tell"},
 		},
 		"a container of the same version": {old: nodeos("v1.1.5", "b"), image: "v1.2.2", want: []string{"!" + refused}},
+		"a container from a newer image": {
+			old: nodeos("v1.2.2", "a"), image: "v1.2.2", newImage: "v2.0.0", want: []string{"v2.0.0", refused + "cannot tell"},
+		},
+		"a container from the image of the running version": {
+			old: nodeos("v1.1.5", "b"), image: "v1.1.5", newImage: "v1.2.2", want: []string{"!" + refused},
+		},
+		"a container from an image that does not tell": {
+			old: nodeos("v1.2.2", "a"), image: "v1.2.2", newImage: "!", want: []string{refused + "cannot tell", "--nodeos PATH"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -55,6 +65,11 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 			}
 			if r.Image = c.image; c.image != "" {
 				r.Owner = Owner{Container: "1", Name: "bp", Engine: "docker"}
+				m.answers["docker inspect"] = `[{"Name":"/bp"}]`
+			}
+			if c.newImage != "" {
+				m.answers["docker inspect"] = `[{"Id":"2","Name":"/bp","Image":"sha256:new"}]`
+				m.answers["docker run"] = c.newImage
 			}
 			var said strings.Builder
 			s := &Steps{System: m.system, Cluster: memberAt{address: "127.0.0.1:" + m.port}}

@@ -38,16 +38,17 @@ func (s *System) readOldSetup(ctx context.Context, r *Record) (setup oldSetup, e
 	if err != nil {
 		return setup, err
 	}
-	setup.line, err = s.readStartLine(ctx, r)
+	setup.line, err = s.readInnerStartLine(ctx, r)
 	if err != nil {
 		return setup, cmp.Or(s.checkStartable(ctx, r), err) // that check can name the cause
 	}
 	text := setup.line.text()
+	target, _ := r.startTarget()
 	setup.accounts = slices.Concat(nodeargs.Values(setup.settings, "producer-name"), captures(text, accountText))
 	for _, account := range r.Accounts { // -p and variables have other uses, so only a known name counts there
 		value := `["']?` + regexp.QuoteMeta(account) + `(["'\s]|$)`
 		isArgument := regexp.MustCompile(`[\s"]-p[\s",]*` + value).MatchString(text)
-		takesVariable := setup.line.mentions("producer-name") || r.Owner.Container != ""
+		takesVariable := setup.line.mentions("producer-name") || target.Owner.Container != ""
 		if isArgument || (takesVariable && regexp.MustCompile(`\w=`+value).MatchString(text)) {
 			setup.accounts = append(setup.accounts, account)
 		}
@@ -115,8 +116,8 @@ func (m *move) needsPause(ctx context.Context) bool {
 }
 
 // checkProviders makes sure that each signature-provider of config.ini still has its private key. A keosd matters only
-// if the node will sign. The errors never quote a value.
-func (s oldSetup) checkProviders(ctx context.Context, r *Record, signs bool) error {
+// for a key that the node will sign with. The errors never quote a value.
+func (s oldSetup) checkProviders(ctx context.Context, r *Record, signsWith func(key string) bool) error {
 	for _, provider := range nodeargs.Values(s.settings, "signature-provider") {
 		name, spec, _ := strings.Cut(provider, "=")
 		kind, value, _ := strings.Cut(spec, ":")
@@ -125,7 +126,7 @@ func (s oldSetup) checkProviders(ctx context.Context, r *Record, signs bool) err
 			continue
 		}
 		if kind == "KEOSD" {
-			if !signs {
+			if !signsWith(public.String()) {
 				continue
 			}
 			if err := r.checkKeosd(ctx, value, public.String()); err != nil {

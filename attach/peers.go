@@ -36,13 +36,14 @@ func (m *move) checkPeersOfMember(ctx context.Context, now *survey) error {
 	if err != nil {
 		return err
 	}
-	peers := slices.Concat(dialedPeers(template), now.state.P2P)
+	peers := slices.Concat(withoutListeners(ctx, dialedPeers(template), []string{p.P2P}), now.state.P2P)
 	connections, err := m.connections(ctx, p.netAPI())
-	keepsItsPeers := len(peers) == 0 || (!p.Node.Isolated && !p.Node.Edited)
+	needsPeer := p.Node.Isolated && !p.p2pPublished && now.schedules != nil // no caller can follow it to the host
+	keepsItsPeers := (len(peers) == 0 && !needsPeer) || (!p.Node.Isolated && !p.Node.Edited)
 	switch {
 	case err != nil && keepsItsPeers: // without a net API, it has no peers but those that the member will have
 		return nil
-	case err == nil && (len(connections) == 0 || hasOutsideCaller(ctx, connections, nil)):
+	case err == nil && (len(connections) == 0 || hasOutsideCaller(ctx, p.lastingConnections(connections), nil)):
 		return nil
 	case m.reachesAny(ctx, peers):
 		return nil
@@ -62,7 +63,7 @@ func (p *Plan) netAPI() Endpoint {
 }
 
 func (m *move) checkPeersOfOldNode(ctx context.Context, now *survey) error {
-	peers := now.setup.peers
+	peers := withoutListeners(ctx, now.setup.peers, m.ownListeners())
 	connections, connectionsErr := m.connections(ctx, now.api)
 	if connectionsErr == nil && len(connections) == 0 && now.state.Ready { // it needs no peer
 		return nil
@@ -72,6 +73,10 @@ func (m *move) checkPeersOfOldNode(ctx context.Context, now *survey) error {
 		return nil
 	}
 	if m.reachesAny(ctx, peers) {
+		return nil
+	}
+	found, engineErr := m.containerReachesAny(ctx, peers)
+	if found {
 		return nil
 	}
 	hint := "put peers that work into " + m.r.oldConfigPath()
@@ -84,10 +89,34 @@ func (m *move) checkPeersOfOldNode(ctx context.Context, now *survey) error {
 	if len(working) > 0 {
 		hint += "; this member's node is connected to " + strings.Join(working, ", ")
 	}
-	if connectionsErr != nil {
+	if connectionsErr != nil || engineErr != nil {
 		return m.cannotTell(now, "whether the old node would receive blocks: "+describeUnreachable(peers), hint)
 	}
 	return &Problem{"the old node would receive no blocks: " + describeUnreachable(peers), hint}
+}
+
+// ownListeners returns the p2p addresses of the member's node, if it is running.
+func (m *move) ownListeners() []string {
+	own, _ := m.ownNode() // without it, nothing is known to listen
+	if own == nil {
+		return nil
+	}
+	if given := own.All("p2p-listen-endpoint"); len(given) > 0 {
+		return given
+	}
+	return []string{defaultP2P}
+}
+
+// withoutListeners returns the peers that are not this host's own node. Operators often give every node the same list.
+func withoutListeners(ctx context.Context, peers, listeners []string) []string {
+	suspects := slices.DeleteFunc(slices.Clone(peers), func(peer string) bool {
+		_, port, _ := netaddr.Split(peer)
+		return !slices.ContainsFunc(listeners, func(l string) bool { return strings.Contains(l, ":"+port) })
+	})
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	names := netaddr.Lookup(ctx, suspects...)
+	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return names.Contains(listeners, peer) })
 }
 
 // keepsP2PPort reports whether the old node would listen on a p2p port of the member's node. It is assumed for a
@@ -174,7 +203,7 @@ func (m *move) reachesAny(ctx context.Context, addresses []string) bool {
 
 func describeUnreachable(peers []string) string {
 	if len(peers) == 0 {
-		return "it has no p2p-peer-address"
+		return "it has no p2p-peer-address of another node"
 	}
 	return "none of its peers accepts a connection from this host (" + strings.Join(peers, ", ") + ")"
 }

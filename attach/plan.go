@@ -64,6 +64,9 @@ type Plan struct {
 	service        map[string]string // unit files by path relative to /etc; nil unless systemd runs the manager
 	unit           service           // the service that those files define
 
+	container    *container // nil if the old node has none
+	p2pPublished bool       // that container publishes a p2p port
+
 	groups     []int // the old node's supplementary groups
 	api        apiEndpoints
 	info       node.Info
@@ -165,6 +168,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{Node: *n, Program: cmp.Or(o.Program, n.Program), Settings: &Settings{}, api: endpoints(n, ctr), role: o.Role}
+	p.container = ctr
 	p.groups = s.Proc.Tuning(n.PID).Groups
 	layout, err := p.readFiles()
 	if err != nil {

@@ -22,8 +22,10 @@ func (s *Steps) PlanDetach(ctx context.Context, r *Record, keep bool) ([]string,
 		return m.planKeep(ctx)
 	}
 	now, err := m.checkDetach(ctx)
-	if err != nil && m.endsOutage(now.state) {
-		return []string{"The old node cannot take over: " + err.Error() + ".", "Production goes back to the cluster."}, nil
+	if err != nil && (m.endsOutage(now.state) || m.mayEndOutage(now.state)) {
+		return []string{
+			"The old node cannot take over: " + err.Error() + ".", "Production goes back to the cluster, unless another node signs.",
+		}, nil
 	}
 	if problem, ok := errors.AsType[*Problem](err); ok {
 		return nil, &Problem{problem.Text + ": nothing was changed", problem.Hint}
@@ -32,7 +34,8 @@ func (s *Steps) PlanDetach(ctx context.Context, r *Record, keep bool) ([]string,
 	}
 	planned.Produced = m.oldSigns
 	lines := planned.detachSummary(false)
-	isPaused := r.Paused || r.PausedByArgument || startsPaused(now.setup.settings) || m.needsPause(ctx)
+	isUndecided := now.schedules == nil && !r.staysPassive(now.setup)
+	isPaused := r.Paused || r.PausedByArgument || startsPaused(now.setup.settings) || (!isUndecided && m.needsPause(ctx))
 	if !m.oldSigns && len(now.setup.accounts) > 0 && isPaused {
 		lines = append(lines, "It returns paused, and signs nothing until you resume it.")
 	}

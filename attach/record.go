@@ -74,8 +74,9 @@ type Record struct {
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
 
-	Program string `json:"program,omitempty"` // the nodeos binary that Owner starts; for a container, this host's copy
-	Image   string `json:"image,omitempty"`   // the version of nodeos in its container
+	Program string `json:"program,omitempty"`  // the nodeos binary that Owner starts; for a container, this host's copy
+	Image   string `json:"image,omitempty"`    // the version of nodeos in its container
+	ImageID string `json:"image_id,omitempty"` // the image that had this version
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
 	Ending   running.Process `json:"ending,omitzero"`   // the old node's process as of OldSeen

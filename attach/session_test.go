@@ -355,8 +355,11 @@ func (s *session) reserve(string) (func(), error) {
 
 func (s *session) dial(e Endpoint) (nodeAPI, error) { return modelAPI{s, e.Address == "managed"}, nil }
 
+// ownPort is where the node of this host listens.
+const ownPort = "127.0.0.1:9876"
+
 func (s *session) reach(_ context.Context, address string) error {
-	if address != relayPeer && address != memberPeer {
+	if address != relayPeer && address != memberPeer && address != ownPort {
 		return errors.New("connection refused")
 	}
 	return nil

@@ -3,7 +3,6 @@ package attach
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -136,7 +135,7 @@ func (c *commandCheck) checkTarget(ctx context.Context, words []string) error {
 	}
 	program, flags, target := words[0], words[1:last-1], words[last]
 	switch {
-	case !c.asRoot && c.r.Manager.UID != os.Geteuid(): // another user may see other units and containers
+	case !c.r.seesOwnersTargets():
 		return nil
 	case program == "systemctl":
 		return c.system.checkUnitStarts(ctx, target, flags...)

@@ -110,32 +110,39 @@ func (s *System) readStartLine(ctx context.Context, r *Record) (line startLine, 
 			"fix the cause, if there is one, and repeat the command",
 		}
 	}
+	line.follow(command, r.Dir, candidates)
+	return line, nil
+}
+
+// follow adds a command that runs in dir, and the scripts that it names. locate returns the files that a word may name.
+func (l *startLine) follow(command startPart, dir string, locate func(word string, dirs []string) []string) {
 	visited := map[string]bool{}
-	var follow func(part startPart, dirs []string, depth int)
-	follow = func(part startPart, dirs []string, depth int) {
+	var add func(part startPart, dirs []string, depth int)
+	add = func(part startPart, dirs []string, depth int) {
 		part.text = shellComment.ReplaceAllString(part.text, "")
-		line.parts = append(line.parts, part)
+		l.parts = append(l.parts, part)
 		const maxDepth = 3
 		if depth == maxDepth {
 			return
 		}
 		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(part.text, ""), -1) {
-			for _, file := range candidates(word, dirs) {
+			for _, file := range locate(word, dirs) {
 				if visited[file] {
 					continue
 				}
 				visited[file] = true
 				if script, ok := readScript(file); ok {
-					follow(startPart{file, script}, []string{filepath.Dir(file), r.Dir}, depth+1)
+					add(startPart{file, script}, []string{filepath.Dir(file), dir}, depth+1)
 				} else if isUnreadable(file) {
-					line.unreadable = file
+					l.unreadable = file
 				}
 			}
 		}
 	}
-	follow(command, []string{r.Dir}, 0)
-	return line, nil
+	add(command, []string{dir}, 0)
 }
+
+const unitLineProperties = "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles"
 
 // startCommand asks the old node's owner for its command line and environment.
 func (s *System) startCommand(ctx context.Context, r *Record) (command startPart, err error) {
@@ -143,8 +150,7 @@ func (s *System) startCommand(ctx context.Context, r *Record) (command startPart
 	command.name = o.String()
 	switch {
 	case o.Unit != "":
-		const properties = "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles"
-		command.text, err = s.Run(ctx, "systemctl", "show", properties, o.Unit)
+		command.text, err = s.Run(ctx, "systemctl", "show", unitLineProperties, o.Unit)
 	case o.Container != "":
 		o, err = s.currentOwner(ctx, r)
 		if err != nil {
