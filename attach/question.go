@@ -24,7 +24,8 @@ func (s *Steps) PlanDetach(ctx context.Context, r *Record, keep bool) ([]string,
 	now, err := m.checkDetach(ctx)
 	if err != nil && (m.endsOutage(now.state) || m.mayEndOutage(now.state)) {
 		return []string{
-			"The old node cannot take over: " + err.Error() + ".", "Production goes back to the cluster, unless another node signs.",
+			"The old node cannot take over: " + err.Error() + ".",
+			"Production goes back to the cluster, unless another node signs.",
 		}, nil
 	}
 	if problem, ok := errors.AsType[*Problem](err); ok {
