@@ -12,6 +12,7 @@ import (
 
 	"roundtable/test/binaries"
 	"roundtable/test/files"
+	"roundtable/test/loopback"
 )
 
 func TestDetachWithStalePeers(t *testing.T) {
@@ -73,9 +74,12 @@ func detachWithStalePeers(t *testing.T, nodeos string) {
 	}
 
 	saved := filepath.Join(o.dir, "config", "config.ini.before-roundtable")
+	// The other producers dial its usual port, and would bring it blocks.
+	listener := regexp.MustCompile(`(?m)^p2p-listen-endpoint = .*$`)
+	unknownPort := listener.ReplaceAll(o.originalConfig, []byte("p2p-listen-endpoint = "+loopback.Address(t)))
 	setPeer := func(address string) {
 		peers := regexp.MustCompile(`(?m)^p2p-peer-address = .*$`)
-		v.must(os.WriteFile(saved, peers.ReplaceAll(o.originalConfig, []byte("p2p-peer-address = "+address)), 0o600))
+		v.must(os.WriteFile(saved, peers.ReplaceAll(unknownPort, []byte("p2p-peer-address = "+address)), 0o600))
 	}
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	v.must(err)
