@@ -107,7 +107,8 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 func (f Files) UseCA() error {
 	next, err := usertext.Read(f.nextCAKey())
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("security: there is no next CA: %s", f.nextCAKey())
+		return hint.New("security: there is no next CA: "+f.nextCAKey(),
+			"run this once, on the member where you ran: roundtable certificate ca new")
 	}
 	if err != nil {
 		return fmt.Errorf("security: %w", err)

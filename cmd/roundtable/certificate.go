@@ -21,8 +21,10 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
+	"roundtable/durable"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -153,6 +155,9 @@ must be on this host.`,
 			}
 			files.CAKey = "" // only the server can tell this member of a new CA
 		}
+		if err := reissueUntrusted(files, c.Manager.ID, c.Hosts(), con.now()); err != nil {
+			return err
+		}
 		var certs *security.CertManager
 		sign := func(ctx context.Context, request []byte) (security.Issued, error) {
 			if !asksServer {
@@ -184,6 +189,44 @@ must be on this host.`,
 	})
 	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members that have the CA key")
 	return withClusterName(cmd)
+}
+
+// reissueUntrusted replaces a certificate whose CA is no longer in ca.pem, as on a member that was left out when the CA
+// was replaced. No member accepts a request with it, so that takes the CA key. Any other certificate is left alone.
+func reissueUntrusted(f security.Files, member string, hosts []string, now time.Time) error {
+	info, _, err := security.Inspect(f, member, now)
+	if err != nil || info.Issuer != "" || info.Member != member {
+		return err
+	}
+	untrusted := exit.New(exit.Failed, "this member's certificate is from a CA that "+f.CA+" no longer has",
+		"install the current CA's key here with roundtable home put ca.key tls/, and repeat the command without --server")
+	caKey, err := usertext.Read(f.CAKey)
+	if f.CAKey == "" || errors.Is(err, os.ErrNotExist) {
+		return untrusted
+	} else if err != nil {
+		return err
+	}
+	bundle, err := usertext.Read(f.CA)
+	if err != nil {
+		return err
+	}
+	ca, err := security.LoadCA(bundle, caKey)
+	if err != nil { // the key of the replaced CA, for example
+		return untrusted
+	}
+	key, err := f.MemberKey()
+	if err != nil {
+		return err
+	}
+	request, err := security.RequestFor(key, member, hosts)
+	if err != nil {
+		return err
+	}
+	cert, err := ca.Sign(request, member, security.MemberLife, now)
+	if err != nil {
+		return err
+	}
+	return durable.Write(f.Cert, cert)
 }
 
 const missedCAHint = "if that member has a new CA, which this one has missed, copy its tls/ca.pem to this host and repeat the command"

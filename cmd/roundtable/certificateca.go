@@ -76,6 +76,8 @@ If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.
 				con.out.Line("%s removed from %s", view.Plural(len(gone), "CA"), f.CA)
 				if _, err := os.Stat(f.CAKey + ".next"); err == nil && len(gone) > 0 {
 					con.out.Line("the new CA was never used, and is no longer trusted here; to replace the CA, begin again")
+				} else if len(gone) > 0 {
+					con.out.Line("a member that still has a certificate from the old CA will be cut off when it next connects")
 				}
 				switch last := f.LastCA(); last {
 				case "":

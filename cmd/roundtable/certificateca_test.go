@@ -157,8 +157,31 @@ func TestAMemberThatMissedTheNewCAIsToldHowToGetIt(t *testing.T) {
 	r.checkOnlyNewCA()
 }
 
+func TestAMemberThatWasLeftOutOfTheNewCAReturnsWithItsKey(t *testing.T) {
+	for name, secondCopy := range map[string]bool{"without the key": false, "with the old key": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newCARotation(t, secondCopy)
+			r.run(r.m1, "ca", "new")
+			r.run(r.m1, "ca", "use")
+			r.run(r.m1, "renew")
+			if out := r.run(r.m1, "ca", "forget"); !strings.Contains(out, "cut off") {
+				t.Errorf("got %q, want a warning about members that were not renewed", out)
+			}
+			founder, late := security.InHome(r.m1), security.InHome(r.m2)
+			writeFile(t, late.CA, readFile(t, founder.CA))
+			r.refuses(r.m2, "install the current CA's key", "renew", "--server", r.url)
+			r.refuses(r.m2, "install the current CA's key", "renew")
+
+			writeFile(t, late.CAKey, readFile(t, founder.CAKey))
+			r.run(r.m2, "renew")
+			r.checkOnlyNewCA()
+		})
+	}
+}
+
 func TestCertificateCommandsCheckTheirInputFirst(t *testing.T) {
 	r := newCARotation(t, true)
+	r.refuses(r.m1, "certificate ca new", "ca", "use")
 	for _, server := range []string{"h1:9080", "http://127.0.0.1:9080"} {
 		r.refuses(r.m2, "https URL", "renew", "--server", server)
 	}

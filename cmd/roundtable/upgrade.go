@@ -44,6 +44,9 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 		if cmd.Flags().Changed("at-block") && req.AtBlock == 0 {
 			return exit.Usagef("to upgrade now, leave --at-block out", "there is no block 0")
 		}
+		if req.HardFork && req.AtBlock == 0 {
+			return exit.Usagef("add --at-block N, the block at which all nodes switch", "a hard fork needs a block number")
+		}
 		if rowText != "" {
 			row, err := parseRow(rowText)
 			if err != nil {
