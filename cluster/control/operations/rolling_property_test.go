@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 )
 
 // model simulates a cluster: the real state machine, the leader's real planners, and members that do their parts, fail,
@@ -341,6 +342,7 @@ func TestRollingProperties(t *testing.T) {
 		for range 100 {
 			w.tick()
 		}
+		w.waitOutBench()
 		first := w.id
 		if err := w.start(fsm.KindRestart); err != nil {
 			t.Fatalf("the next one: %v", err)
@@ -352,6 +354,19 @@ func TestRollingProperties(t *testing.T) {
 			t.Fatalf("the next one after %d: %s at %q: %s", first, o.Outcome, o.Steps[len(o.Steps)-1].Name, o.Reason)
 		}
 	})
+}
+
+// waitOutBench ticks until the members that a hard fork has left behind may hold the lease again. The model does not
+// upgrade them afterwards, as the leader would.
+func (w *model) waitOutBench() {
+	begun := w.at
+	benched := func(id string) bool { return hardfork.Benched(w.s, id, w.at) }
+	for slices.ContainsFunc(w.s.MemberIDs(), benched) {
+		w.tick()
+		if waited := w.at.Sub(begun); waited > 15*time.Minute {
+			w.t.Fatalf("got a member without the right to a lease %v after the hard fork, want none", waited)
+		}
+	}
 }
 
 // errAlone is errLost if only one member is left.
