@@ -32,7 +32,7 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 		return false, "no leader is known"
 	case !s.Held():
 		return false, "no member holds the lease"
-	case unfit != "":
+	case unfit != "" && !s.awaitsFork(holder):
 		return false, fmt.Sprintf("the holder %s is not fit: %s", holder, unfit)
 	case peer.Report.Paused || peer.Report.Withheld != "":
 		return false, "production is paused on the holder " + holder

@@ -66,7 +66,9 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 			unplannedDown = unplannedDown || !planned
 		}
 		if m.Role == wire.RoleStandby {
-			fitStandby, plannedStandbyOutage = fitStandby || m.Fit, plannedStandbyOutage || planned
+			standsByAtFork := s.awaitsFork(m.ID) && !slices.Contains(s.excludedStandbys(), m.ID)
+			fitStandby = fitStandby || m.Fit || standsByAtFork
+			plannedStandbyOutage = plannedStandbyOutage || planned
 			brokenStandby = brokenStandby || !planned && !m.NoFailover
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/fsm"
 )
 
 // regrantSlots is how many slots the leader may take to grant a lease that was released.
@@ -149,7 +150,7 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 		return
 	}
 	for _, c := range s.Candidates {
-		if c.ID == holder && !c.Fit {
+		if c.ID == holder && !c.Fit && !s.awaitsFork(holder) {
 			alerts.Add(wire.AlertHolderUnfit, "the holder %s is not fit", holder).Detail(": %s", c.Reason).
 				Member(holder).Planned(s.hasFitStandby() && !s.State.Cluster.Maintenance)
 		}
@@ -168,6 +169,17 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 			d.Severity(wire.Info)
 		}
 	}
+}
+
+// awaitsFork reports whether a member's healthy node only waits for the block of a hard fork. For those minutes it
+// accepts no handoff, but it can sign.
+func (s *Snapshot) awaitsFork(id string) bool {
+	o, ok := s.State.Working(id)
+	if !ok || o.Current().Name != fsm.StepFork {
+		return false
+	}
+	p := s.Peers[id]
+	return p.Alive && p.Report.Fit && p.Report.Head.Num < o.Roll.Upgrade.AtBlock
 }
 
 func (s *Snapshot) hasFitStandby() bool {

@@ -8,6 +8,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/hardfork"
 )
 
 // The reason for a TakeOver grant starts with one of these prefixes.
@@ -29,6 +30,8 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 		return takeOverReason(takenOverPrefix)
 	case l.Fenced():
 		text = "the first lease after a recovery"
+	case l.Released && endedAtFork(in.state):
+		text = "the first lease after a hard fork"
 	case id != l.Holder && l.Released:
 		why := cmp.Or(leaseDetails(in.state, "lease.released", l.Epoch).Reason, "no reason is known")
 		return failoverReason(l.Holder, "the lease was released: "+why)
@@ -40,6 +43,23 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 		text = "the holder was restarted"
 	}
 	return text, fsm.Details{}
+}
+
+// endedAtFork reports whether the holder released its lease during the last step of a hard fork, which it then passed.
+func endedAtFork(s *fsm.State) bool {
+	fork, ok := hardfork.Passed(s.Remembered())
+	if !ok || !slices.Contains(fork.Roll.Done, s.Lease.Holder) {
+		return false
+	}
+	i := slices.IndexFunc(fork.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepFork })
+	if i < 0 {
+		return false
+	}
+	part, _ := fork.Steps[i].Part(s.Lease.Holder)
+	return slices.ContainsFunc(s.History, func(e fsm.Event) bool {
+		isRelease := e.Kind == "lease.released" && e.Details().Epoch == s.Lease.Epoch
+		return isRelease && e.At >= fork.Steps[i].Since && e.At <= part.Ended
+	})
 }
 
 func takeOverReason(text string) (string, fsm.Details) {

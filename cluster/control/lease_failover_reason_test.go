@@ -38,3 +38,34 @@ func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
 		}
 	}
 }
+
+func TestAReleaseAtAHardForkIsNoFailover(t *testing.T) {
+	for name, c := range map[string]struct {
+		releasedAt int64
+		done       []string
+		want       fsm.Cause
+	}{
+		"at the block":          {releasedAt: 150, done: []string{"a", "b"}},
+		"after the hard fork":   {releasedAt: 250, done: []string{"a", "b"}, want: fsm.CauseFailover},
+		"by a node that failed": {releasedAt: 150, done: []string{"b"}, want: fsm.CauseFailover},
+	} {
+		s, peers := world()
+		holder := s.Lease.Holder
+		s, r := s.Apply(fsm.Entry{Index: s.Index + 1, Command: fsm.Release{
+			Epoch: s.Lease.Epoch, Incarnation: s.Lease.Incarnation, Signed: s.Lease.First,
+		}})
+		if r.Err != nil {
+			t.Fatal(r.Err)
+		}
+		s.History[len(s.History)-1].At = c.releasedAt
+		s.Operations = append(s.Operations, fsm.Operation{
+			ID: 50, Kind: fsm.KindUpgrade, Outcome: fsm.Done,
+			Roll:  &fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", HardFork: true}, Done: c.done},
+			Steps: []fsm.Step{{Name: fsm.StepFork, Since: 100, Parts: []fsm.Part{{Member: holder, Ended: 200}}}},
+		})
+		text, got := grantReason(leaseInput{state: s, peers: peers, now: 105, at: testNow}, "b")
+		if got.Cause != c.want {
+			t.Errorf("%s: got the cause %q (%s), want %q", name, got.Cause, text, c.want)
+		}
+	}
+}

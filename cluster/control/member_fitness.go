@@ -167,6 +167,9 @@ func operationReason(s *fsm.State, id string, now time.Time) string {
 		return "its node is writing a chain snapshot, as planned"
 	}
 	if o, ok := s.Working(id); ok {
+		if o.Current().Name == fsm.StepFork {
+			return fmt.Sprintf("its node switches at the hard fork, block %d: %s %d", o.Roll.Upgrade.AtBlock, o.Kind, o.ID)
+		}
 		action := "restarted"
 		if o.Task != nil {
 			action = "stopped and started"
