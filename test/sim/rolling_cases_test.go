@@ -109,7 +109,7 @@ func TestAnUpgradeWaits(t *testing.T) {
 	}
 	t.Run("canceled", func(t *testing.T) {
 		play(t, 6, func(w *world) error {
-			id, err := w.upgrade(fsm.Upgrade{Tag: newVersion, AtBlock: 1 << 30})
+			id, err := w.upgrade(fsm.Upgrade{Tag: newVersion, AtBlock: 1_000_000})
 			if err == nil {
 				_, err = w.await(id, time.Minute, func(o fsm.Operation) bool { return o.Current().Name == fsm.StepTrigger })
 			}
