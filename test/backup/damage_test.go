@@ -16,6 +16,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/setup"
 )
 
 // TestDamage flips a bit in an object of every kind in a repository, and removes one. A restore detects it before the node is touched, and so
@@ -90,7 +91,17 @@ func (b *sandbox) untouched(m *drill.Member, nodes map[string]int, files map[str
 		b.T.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 	}
 	now := b.dataFiles(m)
+	folders := setup.FoldersOf(m.Home)
+	retained := map[uint64]bool{}
+	for name, inode := range now {
+		if filepath.Dir(name) == folders.Retained && folders.Retained != folders.Blocks {
+			retained[inode] = true
+		}
+	}
 	for name, inode := range files {
+		if filepath.Dir(name) == folders.Blocks && retained[inode] { // the node has completed a stride
+			continue
+		}
 		if strings.HasPrefix(name, box.DataPath(m, "restore")) { // fetched earlier
 			continue
 		}
