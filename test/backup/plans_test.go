@@ -74,8 +74,9 @@ func TestPlans(t *testing.T) {
 	}
 	t.Run("missed", func(t *testing.T) {
 		b := b.in(t)
+		// The interval outlasts the restart, so that only one run is missed.
 		for id, policy := range map[string]string{"made-up": wire.CatchUp, "left-out": wire.SkipLate} {
-			b.plan(wire.PlanRequest{ID: id, Action: "sweep", Every: "10s", Late: "1s", Missed: policy, Limit: limit})
+			b.plan(wire.PlanRequest{ID: id, Action: "sweep", Every: "30s", Late: "1s", Missed: policy, Limit: limit})
 		}
 		b.Eventually(20*time.Second, "that all know of them", func(ctx context.Context) error {
 			for _, m := range b.Members {
