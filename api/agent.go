@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,15 +10,14 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/lib/accept"
 )
 
 // Limits of HAProxy's agent-check.
 const (
-	maxAgentConns         = 64
-	agentTimeout          = 2 * time.Second
-	agentAcceptRetryDelay = 100 * time.Millisecond // after a failed accept, such as when file descriptors run out
-	agentQueryTimeout     = 50 * time.Millisecond  // for the client's query; by default HAProxy sends none
+	maxAgentConns     = 64
+	agentTimeout      = 2 * time.Second
+	agentQueryTimeout = 50 * time.Millisecond // for the client's query; by default HAProxy sends none
 )
 
 // ServeAgent serves HAProxy's agent-check until ctx is done, and closes the listener. Each connection gets one line:
@@ -33,6 +31,7 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 	if !slices.Contains(healthChecks, role) {
 		return fmt.Errorf("api: agent-check: there is no health check %q", role)
 	}
+	l = accept.Retrying(l, s.cfg.Log)
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
@@ -42,11 +41,8 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, net.ErrClosed):
-			return fmt.Errorf("api: agent-check: %w", err)
 		case err != nil:
-			_ = clock.Sleep(ctx, agentAcceptRetryDelay) // the next Accept notices a shutdown
-			continue
+			return fmt.Errorf("api: agent-check: %w", err)
 		}
 		select {
 		case slots <- struct{}{}:

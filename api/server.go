@@ -18,6 +18,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/hint"
 	"roundtable/meter"
 )
@@ -151,7 +152,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	evaluator.Go(func() { s.status.Run(evaluating) })
 	served := make(chan error, len(listeners))
 	for _, l := range listeners {
-		go func() { served <- srv.Serve(l) }()
+		go func() { served <- srv.Serve(accept.Retrying(l, s.cfg.Log)) }()
 	}
 	var failed error
 	select {

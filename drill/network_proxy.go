@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/lib/accept"
 )
 
 const (
@@ -151,15 +151,15 @@ func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	if err != nil {
 		return fmt.Errorf("drill: proxy: %w", err)
 	}
+	l = accept.Retrying(l, nil)
 	context.AfterFunc(w.ctx, func() { l.Close() })
 	w.wg.Go(func() {
 		for {
 			c, err := l.Accept()
-			if err == nil {
-				w.wg.Go(func() { w.connect(c.(*net.TCPConn), to, p2p, back) })
-			} else if clock.Sleep(w.ctx, 10*time.Millisecond) != nil { // for example, out of file descriptors
+			if err != nil { // the listener is closed
 				return
 			}
+			w.wg.Go(func() { w.connect(c.(*net.TCPConn), to, p2p, back) })
 		}
 	})
 	return nil

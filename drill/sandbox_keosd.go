@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/lib/accept"
 	"roundtable/node/k1"
 )
 
@@ -48,7 +49,7 @@ func (k *keySigner) open() error {
 	k.server, k.served = server, served
 	go func() {
 		defer close(served)
-		_ = server.Serve(l) // runs until k.close
+		_ = server.Serve(accept.Retrying(l, nil)) // runs until k.close
 	}()
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"roundtable/internal/feature/offer"
+	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/panics"
 	"roundtable/meter"
 )
@@ -204,7 +205,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	served := make(chan error, 1)
 	go func() {
 		defer panics.Recover(ctx)
-		served <- server.Serve(l)
+		served <- server.Serve(accept.Retrying(l, s.cfg.Log))
 	}()
 	select {
 	case err := <-served:

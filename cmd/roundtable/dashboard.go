@@ -24,6 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/web"
@@ -186,7 +187,7 @@ func (d *dashboard) serve(ctx context.Context, l net.Listener) error {
 	stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
 	defer d.cl.Close()
 	defer stop()
-	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	if err := srv.Serve(accept.Retrying(l, nil)); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

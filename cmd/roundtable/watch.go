@@ -22,6 +22,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
@@ -294,7 +295,7 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 	}
 	notes.Line("metrics are at http://%s/metrics", l.Addr())
 	srv := &http.Server{Handler: mux, ReadTimeout: readTimeout, WriteTimeout: 15 * time.Second, IdleTimeout: time.Minute}
-	go func() { _ = srv.Serve(l) }()
+	go func() { _ = srv.Serve(accept.Retrying(l, nil)) }()
 	return func() { _ = srv.Close() }, nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/accept"
 	"roundtable/logkey"
 )
 
@@ -68,14 +69,14 @@ func (g *Gate) Listen() error {
 	return nil
 }
 
-// Serve answers nodeos on the socket until ctx ends or an error occurs. When ctx ends, it waits for requests and
+// Serve answers nodeos on the socket until ctx ends; a failed accept is retried. It then waits for requests and
 // callbacks, removes the socket and returns nil. Records are kept.
 func (g *Gate) Serve(ctx context.Context) error {
 	if err := g.Listen(); err != nil {
 		return err
 	}
 	g.mu.Lock()
-	l := g.listener
+	l := accept.Retrying(g.listener, g.cfg.Log)
 	g.mu.Unlock()
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -89,7 +90,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 	}()
 	semaphore := make(chan struct{}, maxConnections)
 	for {
-		c, err := l.AcceptUnix()
+		c, err := l.Accept()
 		if err != nil {
 			if ctx.Err() != nil {
 				return nil
@@ -102,7 +103,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 		semaphore <- struct{}{} // the wait is bounded by the connection deadlines
 		wg.Go(func() {
 			defer func() { <-semaphore }()
-			g.serve(ctx, c, runs)
+			g.serve(ctx, c.(*net.UnixConn), runs)
 		})
 	}
 }

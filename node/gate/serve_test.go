@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -352,4 +353,48 @@ func FuzzReadRequest(f *testing.F) {
 			t.Fatalf("unknown error %v", err)
 		}
 	})
+}
+
+func TestServeOutlastsAFailedAccept(t *testing.T) {
+	failed := make(signalWriter, 1)
+	g := newGate(t, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(failed, nil)) })
+	if err := g.Listen(); err != nil {
+		t.Fatal(err)
+	}
+	l := g.listener
+	_ = l.SetDeadline(time.Unix(1, 0)) // every accept fails
+	served := make(chan error, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() { served <- g.Serve(ctx) }()
+	select {
+	case err := <-served:
+		t.Fatalf("Serve returned %v, want it to try again", err)
+	case <-failed:
+	}
+	_ = l.SetDeadline(time.Time{})
+	c, err := net.Dial("unix", g.cfg.Socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, _ = io.WriteString(c, nodeosRequest(g.cfg.Socket, digestOf("digest"), devPublic))
+	if got, err := io.ReadAll(c); !strings.HasPrefix(string(got), "HTTP/1.") {
+		t.Errorf("got %q and %v, want a response", got, err)
+	}
+	cancel()
+	if err := <-served; err != nil {
+		t.Errorf("Serve returned %v, want nil", err)
+	}
+}
+
+// signalWriter signals each write, without blocking.
+type signalWriter chan struct{}
+
+func (w signalWriter) Write(p []byte) (int, error) {
+	select {
+	case w <- struct{}{}:
+	default:
+	}
+	return len(p), nil
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/lib/accept"
 	"roundtable/logkey"
 )
 
@@ -81,6 +82,7 @@ func (k *keeper) listen() {
 		k.Log.Warn("roundtable reload will not work", logkey.Err, err)
 		return
 	}
+	l = accept.Retrying(l, k.Log)
 	k.listener = l
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {

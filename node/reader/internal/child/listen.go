@@ -9,6 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/lib/accept"
 	"roundtable/logkey"
 )
 
@@ -47,9 +48,13 @@ func (c *child) openListener(ctx context.Context) (net.Listener, error) {
 	}
 	job := c.job.Load()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", job.Listen)
+	if err != nil {
+		return nil, err
+	}
+	listener = accept.Retrying(listener, c.log)
 	switch {
-	case err != nil || config == nil:
-		return listener, err
+	case config == nil:
+		return listener, nil
 	case job.TLS:
 		return tls.NewListener(listener, config), nil
 	}

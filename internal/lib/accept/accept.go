@@ -1,0 +1,54 @@
+// Package accept keeps a listener open through failures that pass, such as a lack of file descriptors or memory.
+// Every accept loop uses it, including those of net/http, which retries only some of these failures.
+package accept
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/lib/backoff"
+	"roundtable/logkey"
+)
+
+const (
+	firstDelay = 5 * time.Millisecond
+	maxDelay   = 100 * time.Millisecond // nodeos may be waiting for a signature
+)
+
+// Retrying returns a listener whose Accept fails only once it or l is closed. It logs the first of consecutive
+// failures, unless log is nil.
+func Retrying(l net.Listener, log *slog.Logger) net.Listener {
+	open, stop := context.WithCancel(context.Background())
+	return &listener{Listener: l, log: log, open: open, stop: stop}
+}
+
+type listener struct {
+	net.Listener
+	log  *slog.Logger
+	open context.Context
+	stop context.CancelFunc
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	for failures := 0; ; failures++ {
+		conn, err := l.Listener.Accept()
+		if err == nil || errors.Is(err, net.ErrClosed) || l.open.Err() != nil {
+			return conn, err
+		}
+		if failures == 0 && l.log != nil {
+			l.log.Warn("accept failed", logkey.Err, err)
+		}
+		if clock.Sleep(l.open, backoff.Delay(firstDelay, maxDelay, failures)) != nil {
+			return nil, net.ErrClosed
+		}
+	}
+}
+
+func (l *listener) Close() error {
+	l.stop()
+	return l.Listener.Close()
+}
