@@ -25,7 +25,7 @@ func adoptAtEachPacket(t *testing.T, oneWrite bool, packets ...string) {
 			t.Fatal(err)
 		}
 		g := newGate(t, nil)
-		n := &fakeNode{t, os.NewFile(uintptr(fds[1]), "stdout"), g, oneWrite, stdout{pipeName(fds[0]), true}}
+		n := &fakeNode{t, os.NewFile(uintptr(fds[1]), "stdout"), g, oneWrite, stdout{target: pipeName(fds[0]), packets: true}}
 		t.Cleanup(func() { _ = n.out.Close() })
 		g.Adopt(fds[0], false)
 		g.Permit(Permit{1, base, base + 9})

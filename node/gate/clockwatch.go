@@ -9,7 +9,7 @@ import (
 // clockWatch detects every step of the wall clock, however small. It is a timer that never expires and that the kernel
 // cancels when the clock is set; slewing does not cancel it.
 type clockWatch struct {
-	fd int // -1 if the kernel has no such timer
+	fd int // -1 while the timer cannot be created
 }
 
 func watchClock() clockWatch {
@@ -26,10 +26,14 @@ func watchClock() clockWatch {
 }
 
 // wasSet reports whether the clock was set since the last call. When in doubt, it returns true.
-func (w clockWatch) wasSet() bool {
+func (w *clockWatch) wasSet() bool {
+	if w.fd < 0 { // the process may have had no descriptor to spare
+		*w = watchClock()
+		return true
+	}
 	var expirations [8]byte
 	_, err := unix.Read(w.fd, expirations[:])
 	return err != unix.EAGAIN
 }
 
-func (w clockWatch) close() { _ = unix.Close(w.fd) }
+func (w *clockWatch) close() { _ = unix.Close(w.fd) }

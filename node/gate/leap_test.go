@@ -264,7 +264,13 @@ func TestClockWatch(t *testing.T) {
 	if w.wasSet() {
 		t.Error("a clock that nobody sets counts as set")
 	}
-	if !(clockWatch{-1}).wasSet() {
+	late := &clockWatch{-1}
+	defer late.close()
+	if !late.wasSet() {
 		t.Error("without the kernel's timer the clock counts as steady")
+	}
+	late.wasSet()
+	if late.wasSet() {
+		t.Error("a timer that could not be created at first is never created")
 	}
 }

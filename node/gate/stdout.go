@@ -14,6 +14,7 @@ import (
 type stdout struct {
 	target  string // link target in /proc
 	packets bool   // O_DIRECT (packet mode) is set; a wrapper that reopens the pipe loses it
+	failure error  // why packets is unknown, such as a lack of file descriptors
 }
 
 // stdoutOf inspects a requester's stdout. That works only if it runs as the same user, without file capabilities.
@@ -23,8 +24,11 @@ func stdoutOf(pid int) stdout {
 		return stdout{}
 	}
 	target, _ := proc.Default.Link(pid, "fd/1")
+	if target == "" {
+		return stdout{}
+	}
 	flags, err := proc.Default.OpenFlags(pid, 1)
-	return stdout{target: target, packets: err == nil && flags&unix.O_DIRECT != 0}
+	return stdout{target: target, packets: err == nil && flags&unix.O_DIRECT != 0, failure: err}
 }
 
 // pipeName returns a pipe's name in /proc, or "".
@@ -45,8 +49,18 @@ func (r *run) stdoutProblem(from stdout) string {
 		return "its stdout is redirected or filtered"
 	case from.target != "" && from.packets, from.target == "" && !r.block.oneWrite:
 		return ""
+	case from.failure != nil:
+		return "the flags of its stdout cannot be read: " + from.failure.Error()
 	case from.target != "":
 		return "a wrapper has reopened its stdout"
 	}
 	return "its stdout cannot be inspected: it must run as the manager's user, without setuid or file capabilities"
+}
+
+// lastingStdoutProblem is stdoutProblem without a failed inspection, which says nothing about the process.
+func (r *run) lastingStdoutProblem(from stdout) string {
+	if from.failure != nil && from.target == r.pipe {
+		return ""
+	}
+	return r.stdoutProblem(from)
 }

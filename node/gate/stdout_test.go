@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -68,5 +69,23 @@ func TestTheRequesterMustWriteToThePipe(t *testing.T) {
 		if err := cmd.Run(); err != nil || !strings.Contains(answer.String(), c.want) {
 			t.Errorf("%s, one write %t: got %q and %v, want %q", c.script, c.oneWrite, &answer, err, c.want)
 		}
+	}
+}
+
+func TestAFailedInspectionOfStdoutIsForgotten(t *testing.T) {
+	g := newGate(t, nil)
+	g.Permit(Permit{1, base, base + 9})
+	n := openOneWriteNode(t, g)
+	n.stdout = stdout{target: g.run.pipe, failure: syscall.EMFILE}
+	n.say(startLine(7, base+1, "eosio"))
+	for range maxUnannouncedRequests {
+		if got := n.ask("block"); got != ReasonNoLine {
+			t.Fatalf("got %q, want %q", got, ReasonNoLine)
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if got := g.run.log.problem(g.clock() + failureSlots); got != "" {
+		t.Errorf("a minute later: got the problem %q, want none", got)
 	}
 }
