@@ -182,7 +182,13 @@ func (s *Sandbox) chooseChain() error {
 	if s.opts.FullBlocks && s.opts.Baseline != "" {
 		return errors.New("drill: the baselines do not support full blocks")
 	}
-	leap := !s.simulated() && node.IsLeap5(context.Background(), node.Program{Path: s.opts.Nodeos})
+	leap := false
+	if !s.simulated() {
+		var err error
+		if leap, err = node.DetectLeap5(context.Background(), node.Program{Path: s.opts.Nodeos}); err != nil {
+			return fmt.Errorf("drill: %w", err)
+		}
+	}
 	s.opts.Savanna = s.opts.Savanna || s.opts.needsOthers && !leap
 	if s.simulated() {
 		return nil

@@ -2,15 +2,32 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 )
 
-// IsLeap5 reports whether a program identifies as Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false
-// if the version cannot be read. The gate normally reads the version from the log, but that line is long gone if the
-// node was started by an earlier manager.
-func IsLeap5(ctx context.Context, p Program) bool {
+// DetectLeap5 reports whether a program identifies as Leap 5.0, which needs [BuildLeapLogging] under the gate. The gate
+// normally reads the version from the log, but that line is long gone if the node was started by an earlier manager.
+//
+// The error means that the program gave no answer, so the caller must ask again. A program that is missing, or that
+// refuses both flags for its version, has answered: it is not a working Leap 5, and its start shows what is wrong.
+func DetectLeap5(ctx context.Context, p Program) (bool, error) {
 	out, err := runWithFlag(ctx, p.Path, "--full-version", p.Env)
-	return err == nil && isLeap5Version(out)
+	if err != nil && !errors.Is(err, errNoAnswer) {
+		out, err = runWithFlag(ctx, p.Path, "--version", p.Env)
+	}
+	if errors.Is(err, errNoAnswer) {
+		return false, fmt.Errorf("cannot tell which version of nodeos this is: %w", err)
+	}
+	return isLeap5Version(out), nil
+}
+
+// IsLeap5 reports whether a program is known to be Leap 5.0. On error it returns false, which is safe only for giving
+// advice; use [DetectLeap5] to configure a node.
+func IsLeap5(ctx context.Context, p Program) bool {
+	leap5, err := DetectLeap5(ctx, p)
+	return err == nil && leap5
 }
 
 func isLeap5Version(version []byte) bool {

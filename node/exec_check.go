@@ -67,6 +67,9 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	if errors.Is(versionErr, context.DeadlineExceeded) && ctx.Err() == nil {
 		return nil, cannotRunError{fmt.Errorf(`%s does not answer --full-version; a wrapper must pass on "$@"`, p.Path)}
 	}
+	if errors.Is(versionErr, errNoAnswer) { // Leap would get Spring's logging, and fail the check
+		return nil, fmt.Errorf("%w: %w", ErrGateUnchecked, versionErr)
+	}
 	c := programCheck{checkChain: checkChain{program: p, leap5: isLeap5Version(version)}}
 	switch err = c.run(checkCtx); {
 	case err == nil || errors.Is(err, ErrGateUnsupported):

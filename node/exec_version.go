@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -59,12 +62,29 @@ func ReadVersion(ctx context.Context, path string) (Version, error) {
 	return ParseVersion(string(out))
 }
 
+// errNoAnswer marks the errors of runWithFlag that say nothing about the program: it was too slow or was killed, or the
+// host could not create a process.
+var errNoAnswer = errors.New("no answer")
+
+type noAnswerError struct{ error }
+
+func (noAnswerError) Is(target error) bool { return target == errNoAnswer }
+func (e noAnswerError) Unwrap() error      { return e.error }
+
+// isUnusableProgram reports whether a start failed because of the program's file, and not because of the host.
+func isUnusableProgram(err error) bool {
+	causes := []error{
+		exec.ErrNotFound, exec.ErrDot, fs.ErrNotExist, fs.ErrPermission, syscall.ENOEXEC, syscall.ENOTDIR, syscall.EISDIR,
+	}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
 // runWithFlag returns what nodeos prints for a flag that makes it exit immediately. env is as in Program.
 func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("node: %s %s: %w", path, flag, err)
+		return nil, noAnswerError{fmt.Errorf("node: %s %s: %w", path, flag, err)}
 	}
 	cmd := exec.Command(path, flag) //nolint:noctx // its whole group is killed below
 	cmd.Env = environment(env)
@@ -72,8 +92,11 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 	var out bytes.Buffer // "nodeos started" goes to stderr
 	cmd.Stdout = &out
 	c, err := startChild(cmd)
-	if err != nil {
+	if isUnusableProgram(err) {
 		return nil, fmt.Errorf("node: %s %s: %w", path, flag, err)
+	}
+	if err != nil {
+		return nil, noAnswerError{fmt.Errorf("node: %s %s: %w", path, flag, err)}
 	}
 	select {
 	case <-c.Done():
@@ -83,9 +106,11 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 		c.Kill()
 		<-c.Done()
 	}
-	switch code, _ := c.Exit(); {
+	switch code, signal := decodeShellExit(c.Exit()); {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("node: %s %s: killed: %w", path, flag, ctx.Err())
+		return nil, noAnswerError{fmt.Errorf("node: %s %s: killed: %w", path, flag, ctx.Err())}
+	case signal == syscall.SIGKILL || signal == syscall.SIGTERM || signal == syscall.SIGBUS: // not of its own doing
+		return nil, noAnswerError{fmt.Errorf("node: %s %s: %s", path, flag, describeExit(c))}
 	case code == 0:
 		return out.Bytes(), nil
 	}

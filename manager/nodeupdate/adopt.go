@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/cluster/control/operations"
+	"roundtable/logkey"
 	"roundtable/node"
 )
 
@@ -36,15 +37,16 @@ func (u *Updater) hasProcess() bool {
 // until that rollout, or "".
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason string) {
 	defer u.checkDisk()
-	settings, err := u.settingsFor(ctx, k.Program)
-	if err != nil {
-		settings = u.Settings
-	}
+	settings, unanswered := u.settingsFor(ctx, k.Program)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	dir := u.Config().Node.ConfigDir
 	ini, err1 := os.ReadFile(filepath.Join(dir, "config.ini"))
 	logging, err2 := os.ReadFile(filepath.Join(dir, "logging.json"))
+	if unanswered != nil {
+		u.Log.Warn("nodeos' program did not answer; its settings are taken from the running node", logkey.Err, unanswered)
+		settings = u.settingsBehind(ini)
+	}
 	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
 		settings.Leap5 = bytes.Equal(logging, leap) // the binary on disk may have been replaced
 	}
@@ -77,6 +79,22 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 		}
 	}
 	return ""
+}
+
+// settingsBehind is settingsFor without asking the program: it returns the answer that explains a config.ini, so that
+// a slow program does not make a node look outdated. The caller holds u.mu.
+func (u *Updater) settingsBehind(ini []byte) node.Settings {
+	s := u.Settings
+	if s.DeepMind != nil {
+		s.DeepMind = new(*s.DeepMind)
+		s.DeepMind.TiersUp = true
+	} else if len(s.Producers) == 0 {
+		s.RelaysVotes = true
+	}
+	if b, err := u.permittedConfig().build(s, u.starting); err == nil && bytes.Equal(b.Text, ini) {
+		return s
+	}
+	return u.Settings
 }
 
 // enableAllLoggers normalizes logging.json to ignore a disabled default logger, which older managers allowed. The

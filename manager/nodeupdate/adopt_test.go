@@ -49,3 +49,39 @@ func TestASuccessorKeepsTheNodeAsItFindsIt(t *testing.T) {
 		})
 	}
 }
+
+// killedProgram returns a program that is killed before it answers.
+func killedProgram(t *testing.T) node.Program {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "nodeos")
+	files.WriteMode(t, path, "#!/bin/sh\nkill -9 $$\n", 0o700)
+	return node.Program{Path: path}
+}
+
+func TestAnUnknownVersionPreventsAStart(t *testing.T) {
+	u := noderig.Must[*Updater](t)(newRig(t).openHome())
+	if err := u.Prepare(t.Context(), killedProgram(t)); err == nil || !strings.Contains(err.Error(), "which version") {
+		t.Errorf("got %v, want an error about the version", err)
+	}
+}
+
+func TestAnUnknownVersionDoesNotOutdateARunningRelay(t *testing.T) {
+	for _, relaysVotes := range []bool{false, true} {
+		r := newRig(t)
+		o := r.options()
+		o.Settings = node.Settings{HTTP: r.Cfg.Node.HTTP, P2P: r.Cfg.Node.P2P}
+		u := noderig.Must[*Updater](t)(Open(r.Cfg, o))
+		settings := o.Settings
+		settings.RelaysVotes = relaysVotes
+		runs := noderig.Must[builtFiles](t)(u.adopted.build(settings, version{}))
+		files.Write(t, filepath.Join(files.Mkdir(t, r.Cfg.Node.ConfigDir), "config.ini"), runs.Text)
+		files.Write(t, filepath.Join(r.Cfg.Node.ConfigDir, "logging.json"), runs.logging)
+		u.Adopt(t.Context(), node.Kept{
+			Program:     killedProgram(t),
+			StartedWith: func(config, _ []byte) bool { return bytes.Equal(config, runs.Text) },
+		})
+		if offer := u.View().Offers; offer != "" {
+			t.Errorf("relays votes: %t: got the offer %q, want none", relaysVotes, offer)
+		}
+	}
+}

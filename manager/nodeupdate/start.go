@@ -153,9 +153,11 @@ func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Setti
 		s.DeepMind = new(*s.DeepMind)
 		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
 	} else if len(s.Producers) > 0 {
-		s.Leap5 = node.IsLeap5(ctx, p)
+		s.Leap5, err = node.DetectLeap5(ctx, p)
 	} else {
-		s.RelaysVotes = !node.IsLeap5(ctx, p)
+		var leap5 bool
+		leap5, err = node.DetectLeap5(ctx, p)
+		s.RelaysVotes = !leap5
 	}
 	return s, err
 }

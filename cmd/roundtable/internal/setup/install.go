@@ -168,8 +168,8 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 	if err != nil {
 		return err
 	}
-	if len(finalizerkey.Keys(next)) == 0 && canVote(ctx, opts) {
-		if err := finalizerkey.Generate(opts.Home); err != nil {
+	if len(finalizerkey.Keys(next)) == 0 {
+		if err := generateFinalizerKey(ctx, opts); err != nil {
 			return err
 		}
 	}
@@ -211,18 +211,28 @@ func configDir(home string) string {
 	return userpath.InFile(home, dir).Path
 }
 
-// canVote reports whether a home's node can use a finalizer key. On a rerun, opts may be empty.
-func canVote(ctx context.Context, opts Options) bool {
+// generateFinalizerKey creates a finalizer key if the home's node can use one. On a rerun, opts may be empty.
+func generateFinalizerKey(ctx context.Context, opts Options) error {
 	signs, nodeos := opts.Signs(), opts.Nodeos
 	if IsComplete(opts.Home) {
 		c, err := readConfig(opts.Home)
 		if err != nil {
-			return false // doctor reports it
+			return nil //nolint:nilerr // doctor reports it
 		}
 		signs = c.MaySign() && usesOwnTemplate(opts.Home, c)
 		nodeos = userpath.Program(opts.Home, c.Node.Path).Path
 	}
-	return signs && !node.IsLeap5(ctx, node.Program{Path: nodeos})
+	if !signs {
+		return nil
+	}
+	leap5, err := node.DetectLeap5(ctx, node.Program{Path: nodeos})
+	if err != nil {
+		return hint.With(err, `run the command again when the host is less busy; a wrapper must pass on "$@"`)
+	}
+	if leap5 {
+		return nil
+	}
+	return finalizerkey.Generate(opts.Home)
 }
 
 func readText(open Input, flag string) ([]byte, error) {
