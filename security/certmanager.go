@@ -52,8 +52,8 @@ type CertManager struct {
 // Deprecated: use CertManager.
 type Keeper = CertManager
 
-// Open loads the files. An expired certificate is not an error, because it can be renewed. A certificate of another
-// member, or from another cluster's CA, is an error.
+// Open loads the files. A certificate that has expired or is not valid yet is not an error, because it can be renewed.
+// A certificate of another member, or from another cluster's CA, is an error.
 func Open(cfg Config) (*CertManager, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -72,11 +72,16 @@ func Open(cfg Config) (*CertManager, error) {
 		return nil, err
 	}
 	k.loaded.Store(m)
-	if err := m.check(cfg.Member, cfg.Now()); err != nil {
-		if !cfg.Now().After(m.leaf().NotAfter) {
-			return nil, err
-		}
+	now := cfg.Now()
+	err = m.check(cfg.Member, now)
+	switch {
+	case err == nil:
+	case now.After(m.leaf().NotAfter) && m.leaf().Subject.CommonName == cfg.Member:
 		k.reportProblem("the certificate has expired", err)
+	case now.Before(m.leaf().NotBefore) && m.check(cfg.Member, m.leaf().NotBefore) == nil:
+		k.reportProblem(notValidYet, err)
+	default:
+		return nil, err
 	}
 	return k, nil
 }
@@ -112,8 +117,10 @@ func (k *CertManager) Client(member string) *tls.Config {
 		MinVersion: tls.VersionTLS13, Time: k.cfg.Now,
 		// Send our certificate regardless of which CAs the server requests, so that a server of another cluster says
 		// in its TLS alert why it refuses us.
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.pair, nil },
-		InsecureSkipVerify:   true, // VerifyConnection checks the member's ID instead
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return k.clientPair(m), nil
+		},
+		InsecureSkipVerify: true, // VerifyConnection checks the member's ID instead
 		VerifyConnection: func(s tls.ConnectionState) error {
 			err := verifyServer(s, member, m.pool, k.cfg.Now())
 			if err == nil && Predates(s.PeerCertificates[0], k.admitted(Peer(&s))) {
@@ -218,7 +225,8 @@ func (k *CertManager) Renew(ctx context.Context) error {
 		return err
 	}
 	issued, err := k.Sign(request, k.cfg.Member)
-	if errors.Is(err, ErrNoCA) && k.cfg.Ask != nil {
+	asks := errors.Is(err, ErrNoCA) && k.cfg.Ask != nil
+	if asks {
 		issued, err = k.cfg.Ask(ctx, request)
 	}
 	if err != nil {
@@ -226,6 +234,11 @@ func (k *CertManager) Renew(ctx context.Context) error {
 	}
 	if issued, err = k.accept(key, issued); err != nil {
 		return err
+	}
+	if asks {
+		if err := k.keepPrevious(); err != nil {
+			return err
+		}
 	}
 	if err := k.cfg.install(key, issued); err != nil {
 		return err
@@ -251,6 +264,9 @@ func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 	m := &credentials{pair: pair, cas: before.cas, pool: before.pool}
 	if err := m.check(k.cfg.Member, k.cfg.Now()); err != nil {
 		return issued, err
+	}
+	if k.predatesAdmission(m.leaf(), k.cfg.Now()) {
+		return issued, errIssuerBehind
 	}
 	bundle := slices.Clone(before.text[0])
 	known := k.CAs()

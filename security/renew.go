@@ -35,7 +35,7 @@ func renewAt(c *x509.Certificate, jitter float64) time.Time {
 // retryAfter returns the delay after the given number of consecutive failures. jitter is 0..1.
 func retryAfter(failures int, c *x509.Certificate, now time.Time, jitter float64) time.Duration {
 	wait := backoff.Delay(initialRetryDelay, maxRetryDelay, failures-1)
-	if left := c.NotAfter.Sub(now); left > 0 {
+	if left := c.NotAfter.Sub(now); left > 0 && !now.Before(c.NotBefore) {
 		wait = min(wait, left/remainingDivisor)
 	} else {
 		wait = min(wait, initialRetryDelay)
@@ -62,7 +62,7 @@ func (k *CertManager) scheduleRenewal(r renewal) renewal {
 	switch {
 	case r.failures > 0:
 		r.at = now.Add(retryAfter(r.failures, c, now, rand.Float64()))
-	case k.cfg.Renew && missingHost(c, *k.hosts.Load()):
+	case k.cfg.Renew && missingHost(c, *k.hosts.Load()), k.isMisdated(c, now):
 		r.at = now
 	default:
 		r.at = renewAt(c, k.jitter)
@@ -90,6 +90,10 @@ func (k *CertManager) renewIfDue(ctx context.Context, r renewal) renewal {
 	if ctx.Err() != nil {
 		return r
 	}
-	k.reportProblem("the certificate expires at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
+	if k.cfg.Now().Before(c.NotBefore) {
+		k.reportProblem(notValidYet, err)
+	} else {
+		k.reportProblem("the certificate expires at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
+	}
 	return k.scheduleRenewal(renewal{failures: r.failures + 1})
 }

@@ -181,6 +181,9 @@ must be on this host.`,
 		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 			return hint.With(err, missedCAHint)
 		}
+		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+			return hint.With(err, "check the clocks of this host and of the member that has the CA key")
+		}
 		if err != nil {
 			return err
 		}

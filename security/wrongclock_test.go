@@ -1,0 +1,88 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"roundtable/test/poll"
+)
+
+const year = 365 * 24 * time.Hour
+
+func clockShiftedBy(offset time.Duration) func() time.Time {
+	return func() time.Time { return time.Now().Add(offset) }
+}
+
+// renewWithClock renews the certificate of a member that has the CA's key, with a clock that is off.
+func renewWithClock(t *testing.T, f Files, offset time.Duration) {
+	t.Helper()
+	k := must(Open(Config{Files: f, Member: "m1", Now: clockShiftedBy(offset)}))(t)
+	if err := k.Renew(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestACertificateFromAWrongClockIsRenewed(t *testing.T) {
+	admitted := time.Now().Add(-time.Hour).UnixMilli()
+	for name, offset := range map[string]time.Duration{
+		"a year ahead": year, "a year behind": -year, "behind the member's admission": -24 * time.Hour,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := founder(t, must(NewCA("t", time.Now().Add(-2*year)))(t), "m1", MemberLife)
+			renewWithClock(t, f, offset)
+			k := must(Open(Config{Files: f, Member: "m1", Renew: true}))(t)
+			k.Know(func(string) int64 { return admitted })
+			run(t, k)
+			poll.True(t, patience, "a certificate of today", func() bool {
+				s := k.Status()
+				return time.Since(s.NotBefore).Abs() < time.Hour && s.Problem == ""
+			})
+		})
+	}
+}
+
+func TestAnotherMembersCertificateIsRefusedWhateverItsDate(t *testing.T) {
+	f := founder(t, must(NewCA("t", time.Now()))(t), "m1", MemberLife)
+	for _, offset := range []time.Duration{-year, year} {
+		if _, err := Open(Config{Files: f, Member: "m2", Now: clockShiftedBy(offset)}); err == nil {
+			t.Errorf("with a clock that is off by %v, m2 opened the certificate of m1", offset)
+		}
+	}
+}
+
+func TestAnIssuerWhoseClockIsBehindReplacesNothing(t *testing.T) {
+	ca := must(NewCA("t", time.Now().Add(-year)))(t)
+	f := InHome(t.TempDir())
+	issue(t, f, ca, "m2", MemberLife)
+	ask := func(_ context.Context, request []byte) (Issued, error) {
+		cert, err := ca.Sign(request, "m2", MemberLife, time.Now().Add(-24*time.Hour))
+		return Issued{Cert: cert}, err
+	}
+	k := must(Open(Config{Files: f, Member: "m2", Ask: ask}))(t)
+	k.Know(func(string) int64 { return time.Now().Add(-time.Hour).UnixMilli() })
+	if err := k.Renew(t.Context()); !errors.Is(err, errIssuerBehind) {
+		t.Errorf("got %v, want %v", err, errIssuerBehind)
+	}
+}
+
+func TestAMemberWithoutTheCAKeyConnectsAfterAllClocksWereAhead(t *testing.T) {
+	ca := must(NewCA("t", time.Now()))(t)
+	f := InHome(t.TempDir())
+	issue(t, f, ca, "m2", MemberLife)
+	ahead := clockShiftedBy(70 * 24 * time.Hour)
+	ask := func(_ context.Context, request []byte) (Issued, error) {
+		cert, err := ca.Sign(request, "m2", MemberLife, ahead())
+		return Issued{Cert: cert}, err
+	}
+	if err := must(Open(Config{Files: f, Member: "m2", Ask: ask, Now: ahead}))(t).Renew(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	k := must(Open(Config{Files: f, Member: "m2"}))(t)
+	presented := &credentials{pair: *must(k.Client("m1").GetClientCertificate(nil))(t), pool: k.loaded.Load().pool}
+	if err := presented.check("m2", time.Now()); err != nil {
+		t.Errorf("m2 presents a certificate that the others refuse: %v", err)
+	}
+}
