@@ -13,9 +13,9 @@ var (
 		randomize: fixedFault(
 			func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
 			func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
-	clockStep = fault{name: "clock step", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
+	clockStep = fault{name: "clock step", minLength: minFaultLength, maxLength: maxFaultLength,
 		randomize: randomClockStep}
-	clockSkew = fault{name: "clock skew", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
+	clockSkew = fault{name: "clock skew", minLength: minFaultLength, maxLength: maxFaultLength,
 		randomize: randomClockSkew}
 	signerFault = fault{name: "signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		randomize: randomSignerFault}

@@ -140,18 +140,12 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 // StepClock steps the wall clock of a member's manager and simulated node to an offset from the machine's clock.
 // Repeated steps do not accumulate.
 func (s *Sandbox) StepClock(m *Member, offset time.Duration) error {
-	if s.opts.Secure {
-		return errSandboxOnly
-	}
 	return clock.Write(m.clockFile(), offset, 0)
 }
 
 // SkewClock makes a member's wall clock run fast by ppm parts per million, or slow if ppm is negative. It starts from
 // the machine's current time.
 func (s *Sandbox) SkewClock(m *Member, ppm int) error {
-	if s.opts.Secure {
-		return errSandboxOnly
-	}
 	return clock.Write(m.clockFile(), 0, int64(ppm)*1000)
 }
 

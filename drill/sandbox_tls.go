@@ -16,7 +16,7 @@ import (
 
 // errSandboxOnly is returned for faults that a manager only accepts in sandbox mode.
 var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, " +
-	"so the drill cannot shift its clocks or stall its disks")
+	"so the drill cannot stall its disks or hold its steps")
 
 // tlsCredentials holds the credentials of a cluster with TLS.
 type tlsCredentials struct {

@@ -11,8 +11,8 @@ import (
 // suffix ".held", so that a test can kill a process at exactly that point.
 const EnvHold = "ROUNDTABLE_SANDBOX_HOLD"
 
-// EnvClock is an environment variable for sandboxes only: the path of a file that drills use to shift this manager's
-// wall clock (package clock).
+// EnvClock is an environment variable for tests: the path of a file that shifts this manager's wall clock (package
+// clock). Unlike the others, it works outside a sandbox too, since certificates depend on the clock.
 const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 
 // EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, raft's writes

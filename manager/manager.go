@@ -71,7 +71,10 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	var sandboxClock *clock.Clock // nil means the system clock
-	if path := os.Getenv(EnvClock); c.Sandbox && path != "" {
+	if path := os.Getenv(EnvClock); path != "" {
+		if !c.Sandbox {
+			o.Log.Warn("the clock is shifted for a test", "variable", EnvClock)
+		}
 		if sandboxClock, err = clock.Open(path); err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
@@ -131,7 +134,7 @@ type manager struct {
 	recentLog      *support.Log
 	stopSaving     func() // flushes the last lines of m.recentLog
 	stack          *stack
-	clock          *clock.Clock // nil except in a sandbox
+	clock          *clock.Clock // nil unless EnvClock is set
 	incarnation    string       // identifies this process
 	createsCluster bool         // this home is permitted to create the cluster
 	fatal          chan error
