@@ -1,9 +1,12 @@
 package node
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
+	"time"
 )
 
 func TestACopiedLockFileHasNoOrphan(t *testing.T) {
@@ -23,6 +26,21 @@ func TestACopiedLockFileHasNoOrphan(t *testing.T) {
 		lock := must[*Lock](t)(AcquireLock(dir))
 		if got := lock.Orphan(); got != want {
 			t.Errorf("%s: got the orphan %d, want %d", dir, got, want)
+		}
+		if err := lock.Release(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestARecordedPIDMayBelongToAnyThreadAfterAReboot(t *testing.T) {
+	for _, task := range must[[]os.DirEntry](t)(os.ReadDir("/proc/self/task")) {
+		child := processOf(must[int](t)(strconv.Atoi(task.Name())))
+		child.Boot = "an earlier boot"
+		lock := must[*Lock](t)(AcquireLock(t.TempDir()))
+		lock.content.Child = &child
+		if clean, err := lock.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil {
+			t.Errorf("thread %d: got clean = %t and the error %v, want the child to count as gone", child.PID, clean, err)
 		}
 		if err := lock.Release(); err != nil {
 			t.Fatal(err)

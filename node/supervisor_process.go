@@ -31,6 +31,9 @@ func processOf(pid int) process {
 
 // open returns a pidfd of the process, or -1 if it is gone (or its pid has been reused).
 func (p process) open() (int, error) {
+	if !p.hasItsPID() { // the pid may now be a thread's, for which pidfd_open fails
+		return -1, nil
+	}
 	fd, err := unix.PidfdOpen(p.PID, 0)
 	if errors.Is(err, unix.ESRCH) {
 		return -1, nil
@@ -38,12 +41,19 @@ func (p process) open() (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("node: pidfd_open %d: %w", p.PID, err)
 	}
-	now := processOf(p.PID)
-	if bootID, _ := proc.Default.BootIDOf(p.PID); now.Start != p.Start || now.Boot != p.Boot && bootID != p.Boot {
+	if !p.hasItsPID() { // reused since the first check
 		_ = unix.Close(fd)
 		return -1, nil
 	}
 	return fd, nil
+}
+
+// hasItsPID reports whether the pid still belongs to this process. A pid that cannot be inspected does not: our own
+// child is visible to us, and every start also checks whether the data is in use.
+func (p process) hasItsPID() bool {
+	now := processOf(p.PID)
+	itsBoot, _ := proc.Default.BootIDOf(p.PID)
+	return now.Start == p.Start && (now.Boot == p.Boot || itsBoot == p.Boot)
 }
 
 // waitPidfd waits up to timeout for all threads of a process to exit; it need not be a child.
