@@ -63,7 +63,10 @@ type Monitor struct {
 	mu      sync.Mutex // serializes publishing
 	process State
 
-	recheckedHead chain.Block // the head that last triggered an early schedule request; used only by runFast
+	// Used only by runFast.
+	recheckedHead chain.Block // the head that last triggered an early schedule request
+	starts        int         // Status.Starts at the last check
+	restarted     bool        // View.Head is from an earlier process
 }
 
 // NewMonitor creates a Monitor; it sends no requests before Run.
@@ -240,6 +243,8 @@ func (m *Monitor) checkProcess() (up bool, changed <-chan struct{}) {
 	m.process = st.State
 	m.mu.Unlock()
 	up = st.State == StateRunning
+	m.restarted = m.restarted || !up || st.Starts != m.starts
+	m.starts = st.Starts
 	if !up {
 		m.markDown(false)
 	}
@@ -278,8 +283,10 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		head = m.newestBlock(ctx, info, head)
 	}
 	now := m.cfg.Now()
+	restarted := m.restarted
+	m.restarted = false
 	m.update(func(v *View) {
-		if v.Head != head {
+		if v.Head != head || restarted { // a new process has yet to ask its peers for newer blocks
 			v.Head, v.HeadAt = head, now
 		}
 		v.Irreversible, v.Earliest = irreversible, info.Earliest

@@ -66,3 +66,29 @@ func TestMonitorSeesASync(t *testing.T) {
 	b.api.set(func() { b.api.chain.grow() })
 	b.until("news", func(v *View) bool { return v.Healthy && v.Head.Num == 5 })
 }
+
+func TestANodeThatRestartsAtAnOldHeadIsSyncing(t *testing.T) {
+	var mu sync.Mutex
+	now := time.UnixMilli(chain.Slot(1003).UnixMilli()) // the time of the head block
+	status, changed := Status{State: StateRunning}, make(chan struct{})
+	b := newBench(t, func(c *MonitorConfig) {
+		c.Producers = []string{"bp"} // the chain has another producer
+		c.Now = func() time.Time { mu.Lock(); defer mu.Unlock(); return now }
+		c.Watch = func() (Status, <-chan struct{}) { mu.Lock(); defer mu.Unlock(); return status, changed }
+	})
+	enter := func(state State, after time.Duration) {
+		mu.Lock()
+		defer mu.Unlock()
+		now = now.Add(after)
+		status.State = state
+		close(changed)
+		changed = make(chan struct{})
+	}
+	b.until("healthy", func(v *View) bool { return v.Healthy && v.ScheduleKnown })
+	enter(StateStopped, 0)
+	b.until("down", func(v *View) bool { return !v.Running })
+	enter(StateRunning, time.Hour)
+	if v := b.until("up again", func(v *View) bool { return v.Running }); v.Healthy || !v.Syncing {
+		t.Errorf("got healthy = %t and syncing = %t, want a node that is syncing", v.Healthy, v.Syncing)
+	}
+}

@@ -16,7 +16,7 @@ type View struct {
 
 	Head         chain.Block
 	HeadProducer string
-	HeadAt       time.Time // when this head was first seen, by the manager's clock; zero without a head
+	HeadAt       time.Time // when this process first reported this head, by the manager's clock; zero without a head
 	LIB          uint32
 	LIBID        string
 	LIBAt        time.Time // when this LIB was first seen, by the manager's clock; zero without a LIB
