@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -54,11 +55,30 @@ func (l Layout) inUseError() *HeldError {
 		}
 		return inUseReason(pid)
 	}, Gone: func(ctx context.Context) {
-		if pid <= 0 || awaitExit(ctx, pid) != nil {
+		if pid <= 0 || l.awaitRelease(ctx, pid) != nil {
 			awaitUnlocked(ctx, l.stateFile())
 		}
 		ended.Store(ctx.Err() == nil)
 	}}
+}
+
+// awaitRelease waits until a process no longer uses the data. A nodeos must exit, since it still writes files after it
+// has closed its state. Any other process, such as an sftp session, only has to close its files.
+func (l Layout) awaitRelease(ctx context.Context, pid int) error {
+	for {
+		if holder, _ := lockHolderPID(l.stateFile()); holder == pid {
+			return awaitExit(ctx, pid)
+		}
+		wait, cancel := context.WithTimeout(ctx, holdPollInterval)
+		err := awaitExit(wait, pid)
+		cancel()
+		if !errors.Is(err, os.ErrDeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+		if user, _ := l.usingProcess(); user != pid {
+			return nil
+		}
+	}
 }
 
 func inUseReason(pid int) string {

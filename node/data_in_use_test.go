@@ -2,6 +2,7 @@ package node
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -122,5 +123,30 @@ func TestInUseFromAContainer(t *testing.T) {
 	t.Logf("noticed after %s", time.Since(ended))
 	if err := inside.Wait(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestDataIsFreeOnceAWriterHasClosedItsFile(t *testing.T) {
+	t.Parallel()
+	l := DefaultLayout(t.TempDir())
+	put(t, l, "blocks/blocks-1-100.log", nil)
+	upload := exec.Command("sh", "-c", `exec 3>"$0"; echo open; read a; exec 3>&-; read b`, l.Blocks+"/blocks-1-100.log")
+	in := must[io.WriteCloser](t)(upload.StdinPipe())
+	out := must[io.ReadCloser](t)(upload.StdoutPipe())
+	if err := upload.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = in.Close(); _ = upload.Wait() }()
+	must[string](t)(bufio.NewReader(out).ReadString('\n'))
+	held := l.inUseError()
+	if held == nil {
+		t.Fatal("the data counts as free while a file is being written")
+	}
+	must[int](t)(io.WriteString(in, "close\n"))
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	held.Gone(ctx)
+	if why := held.Why(); why != "" {
+		t.Errorf("got %q, want no reason to wait", why)
 	}
 }
