@@ -72,7 +72,7 @@ var siblings = map[string]string{
 	// Understanding the lease must never require understanding restarts or backups.
 	"cluster/control/operations": "chain fsm cluster/health cluster/control",
 
-	"node":          "chain textfile",
+	"node":          "chain durable textfile",
 	"node/versions": "durable textfile download inflate", // the package that runs a node connects the two
 	"node/reader":   "chain chain/abi durable inflate security fsm api/wire backup backup/store node/k1 node/tx",
 	"attach":        "chain durable textfile node node/gate node/k1 node/options node/running",

@@ -78,6 +78,8 @@ type NodeView struct {
 	Voters map[string]chain.Slot
 	// FinalSlot is the slot of block LIB; 0: unknown.
 	FinalSlot chain.Slot
+	// Unsynced is how many of the blocks up to LIB a power loss could still take.
+	Unsynced uint32
 
 	ForkedAt  time.Time // when nodeos last logged that a peer is on another fork; zero: not in this run
 	Admission []byte    // hashes of its transaction admission options

@@ -133,10 +133,12 @@ func (c *bestChain) newest(head chain.Block, match func(seenBlock) bool) (chain.
 	return chain.Block{}, false
 }
 
-// newFinal returns our newest irreversible block if it is missing from the state; otherwise zero.
+// newFinal returns our newest irreversible block if it is missing from the state; otherwise zero. It considers only
+// blocks that are on the disk, since after a power loss no node might have any other.
 func (m *Manager) newFinal(s *fsm.State) chain.Block {
 	n := m.node.View()
-	b, _ := m.best.newest(n.Head, func(b seenBlock) bool { return b.block.Num <= n.LIB && s.Cluster.Ours(b.producer) })
+	synced := n.LIB - n.Unsynced
+	b, _ := m.best.newest(n.Head, func(b seenBlock) bool { return b.block.Num <= synced && s.Cluster.Ours(b.producer) })
 	if b.Num <= max(s.Final.Num, 1) || !supportsFinalBlock(s) || m.forked(s, n) {
 		return chain.Block{}
 	}

@@ -52,6 +52,7 @@ func TestWhichFinalBlockIsRecorded(t *testing.T) {
 	rows[uint32]{
 		"our newest irreversible one": {lib(93), 93},
 		"not another producer's":      {lib(99), 95},
+		"only what is on the disk":    {all(lib(99), func(c *scene) { c.node.view.Unsynced = 6 }), 93},
 		"not twice":                   {all(lib(99), finalAt(95)), 0},
 		"not from a fork":             {all(lib(99), otherFinalAt(92)), 0},
 		"not before the node's head has been seen": {
