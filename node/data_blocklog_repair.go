@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // Killing nodeos in the middle of an append leaves blocks.log and blocks.index out of sync, and nodeos refuses to
@@ -34,6 +36,9 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		if change, err := l.joinFirstBlock(); change != "" || err != nil {
 			return change, err
 		}
+	}
+	if err == nil && nodedirs.IsBlank(l.index()) {
+		return l.rebuildIndex(head)
 	}
 	if err != nil || head.last == 0 {
 		return "", nil // no block yet, or a log of an unknown format
@@ -66,8 +71,7 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 // logIsUnwritten reports whether an interrupted start left an empty blocks.log (fact 81). If the index has entries, the
 // log has lost blocks instead, which must not go unnoticed.
 func (l Layout) logIsUnwritten() bool {
-	log, err := os.Lstat(l.log())
-	if err != nil || !log.Mode().IsRegular() || log.Size() > 0 {
+	if !nodedirs.IsBlank(l.log()) {
 		return false
 	}
 	index, err := os.Stat(l.index())

@@ -1,10 +1,24 @@
 package node
 
 import (
+	"errors"
+	"io"
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/antelope/nodedirs"
 )
+
+// dropUnwrittenFiles deletes the small files that a power loss or a full disk left without content, and returns their
+// paths. Call it only while no nodeos is using them.
+func dropUnwrittenFiles(dirs nodedirs.Dirs) (dropped []string, err error) {
+	dropped = dirs.Unwritten()
+	for _, path := range dropped {
+		err = errors.Join(err, os.Remove(path))
+	}
+	return dropped, err
+}
 
 // unwrittenStateSize is the most disk space that the state file occupies before nodeos writes its header.
 const unwrittenStateSize = 64 << 10
@@ -31,5 +45,5 @@ func (l Layout) stateIsUnwritten() bool {
 	defer f.Close()
 	var magic [8]byte
 	_, err = f.ReadAt(magic[:], 0)
-	return err == nil && magic == [8]byte{}
+	return (err == nil || errors.Is(err, io.EOF)) && magic == [8]byte{}
 }

@@ -26,3 +26,11 @@ func TestOnlyAnUnwrittenStateIsDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestAStateWithoutASizeIsDeleted(t *testing.T) {
+	l := DefaultLayout(t.TempDir())
+	put(t, l, "state/shared_memory.bin", nil)
+	if got, err := l.dropUnwrittenState(); !got || err != nil {
+		t.Errorf("got deleted %t and the error %v, want true", got, err)
+	}
+}

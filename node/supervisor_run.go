@@ -186,13 +186,16 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if dropped, err := layout.DropLeftovers(); err != nil || len(dropped) > 0 {
 		s.log.Info("unfinished snapshots of an earlier run deleted", "paths", dropped, "err", err)
 	}
+	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
+	if dropped, err := dropUnwrittenFiles(history.Dirs); len(dropped) > 0 {
+		s.log.Warn("deleting files that nodeos left empty", "paths", dropped, "err", err)
+	}
 	if change, err := layout.JoinBlockLog(); err != nil || change != "" {
 		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
 	}
 	if dropped, err := layout.dropUnwrittenState(); dropped {
 		s.log.Warn("deleting a state that an interrupted start left empty", "err", err)
 	}
-	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
 	if dropped, err := nodehistory.DropBadIndexes(history.Dirs.StateHistory); len(dropped) > 0 {
 		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
 	}
