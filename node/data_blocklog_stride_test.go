@@ -24,7 +24,7 @@ func TestJoinBlockLogAfterANewStride(t *testing.T) {
 		{"half a block", whole[:90], nil, header, nil},
 		{"half a block, the index ahead", whole[:90], place, header, nil},
 		{"only the index has it", header, place, header, nil},
-		{"a whole block is not cut off", withMore, nil, withMore, nil},
+		{"a whole block is not cut off", withMore, nil, whole, place},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := DefaultLayout(t.TempDir())
