@@ -264,6 +264,32 @@ func TestRepeatedlyFailingFirstStart(t *testing.T) {
 	}
 }
 
+func TestADirtyStateWithoutBlocksIsNoData(t *testing.T) {
+	t.Parallel()
+	genesis := []string{"--genesis-json", "genesis.json"}
+	for name, c := range map[string]struct {
+		args      []string
+		lastBlock uint32
+		want      bool
+	}{
+		"no block":              {args: genesis, want: true},
+		"blocks":                {args: genesis, lastBlock: 20},
+		"nothing to begin with": {},
+	} {
+		d := newDataFolder(t)
+		_, oneOffArgs := splitOneOffs(c.args)
+		d.starter.rememberOneOffs(oneOffArgs)
+		d.put("state/shared_memory.bin", "dirty")
+		if c.lastBlock != 0 {
+			d.putLog("blocks/blocks", "a", 5, c.lastBlock)
+		}
+		again, _ := d.Rescue(node.Exit{Cause: node.CauseDirty, Code: 2})
+		if cleared := !nodedata.Exists(d.paths.Data("state", "shared_memory.bin")); again != c.want || cleared != c.want {
+			t.Errorf("%s: got restart = %t and cleared = %t, want %t", name, again, cleared, c.want)
+		}
+	}
+}
+
 // TestOlderSnapshotForAnOlderNodeos: a snapshot of a newer format is skipped.
 func TestOlderSnapshotForAnOlderNodeos(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -179,7 +180,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 		if err := m.setAside(dir, foreign, filepath.Join(dir, innerAsideFolder, m.asideName(suffixFound))); err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, chainFile), []byte(chainID), 0o600); err != nil {
+		if err := durable.Write(filepath.Join(dir, chainFile), []byte(chainID)); err != nil {
 			return err
 		}
 	}
