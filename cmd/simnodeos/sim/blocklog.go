@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -118,6 +119,9 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 	return l, l.convert()
 }
 
+// headerEnd ends the header of a block log, as in nodeos.
+var headerEnd = bytes.Repeat([]byte{0xff}, 8)
+
 var strideName = regexp.MustCompile(`^blocks-(\d+)-(\d+)\.log$`)
 
 func createBlockLog(f folders, rule strideRule, genesis json.RawMessage, first uint32) (*blockLog, error) {
@@ -154,7 +158,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 	size := binary.LittleEndian.Uint32(head[8:])
 	data := make([]byte, min(size, 1<<20))
 	var h logHeader
-	if _, err := io.ReadFull(file, data); err != nil || json.Unmarshal(data, &h) != nil {
+	if _, err := io.ReadFull(file, data); err != nil || json.Unmarshal(bytes.TrimSuffix(data, headerEnd), &h) != nil {
 		return nil, nil, errors.Join(errors.New("blocks.log: broken header"), file.Close())
 	}
 	l := &logFile{path: path, file: file, first: binary.LittleEndian.Uint32(head[4:])}
@@ -211,6 +215,7 @@ func createLogFile(path string, genesis json.RawMessage, first uint32) (*logFile
 	if err != nil {
 		return nil, err
 	}
+	data = append(data, headerEnd...)
 	buf := binary.LittleEndian.AppendUint32(nil, logVersion)
 	buf = binary.LittleEndian.AppendUint32(buf, first)
 	buf = append(binary.LittleEndian.AppendUint32(buf, uint32(len(data))), data...)

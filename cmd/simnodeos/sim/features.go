@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -54,7 +55,11 @@ func (n *Node) initFeatures() error {
 		}
 		n.logInfo(site{"protocol_feature_manag", at, "operator()"}, "Support for builtin protocol feature '%s' (with digest of '%s') is enabled %s", f.name, f.digest, f.enabled)
 		path := filepath.Join(dir, "BUILTIN-"+f.name+".json")
-		if _, err := os.Stat(path); err == nil {
+		if old, err := os.ReadFile(path); err == nil {
+			if !json.Valid(old) { // nodeos skips the file, and then cannot write its replacement (fact 81)
+				return newError(3110000, "plugin_exception", "Plugin exception",
+					"Could not save builtin protocol feature: "+path+" exists", "", ownSite)
+			}
 			continue
 		}
 		text := fmt.Sprintf("{\n  \"protocol_feature_type\": \"builtin\",\n  \"dependencies\": %s,\n  \"description_digest\": %q,\n"+

@@ -253,6 +253,24 @@ func TestAnAbsoluteSnapshotsDirMustExist(t *testing.T) {
 	}
 }
 
+func TestEmptyFilesOfAPowerLossAreRefused(t *testing.T) {
+	t.Parallel()
+	for option, name := range map[string]string{
+		"--protocol-features-dir": "BUILTIN-PREACTIVATE_FEATURE.json",
+		"--snapshots-dir":         "snapshot-schedule.json",
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		genesis := writeGenesis(t)
+		log, code := newRig(t, "a", genesis).run("--genesis-json", genesis, option, dir)
+		if code != 254 || !strings.Contains(log, name) {
+			t.Errorf("got exit code %d, want 254 and %q in:\n%s", code, name, tail(log))
+		}
+	}
+}
+
 func TestStartErrors(t *testing.T) {
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")

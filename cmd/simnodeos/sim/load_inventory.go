@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -83,6 +84,9 @@ func (n *Node) prepareFolders() error {
 	if filepath.IsAbs(o.get("snapshots-dir")) && !f.exists(f.snapshots) { // nodeos creates only a relative one
 		return newError(3170007, "snapshot_directory_not_found_exception", "The configured snapshot directory does not exist",
 			"No such directory '"+f.snapshots+"'", "", ownSite)
+	}
+	if schedule, err := os.ReadFile(filepath.Join(f.snapshots, "snapshot-schedule.json")); err == nil && !json.Valid(schedule) {
+		return errors.New("snapshot-schedule.json is not JSON") // fact 81
 	}
 	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")
 	var err error

@@ -181,7 +181,11 @@ func (s *stateFile) write(b []byte, at int64) error {
 	return err
 }
 
-func (s *stateFile) mark(dirty byte) error { return s.write([]byte{dirty}, dirtyOffset) }
+// mark sets the dirty byte. Like nodeos, it syncs the data first and the byte afterwards, so that a state that looks
+// clean after a power loss is complete.
+func (s *stateFile) mark(dirty byte) error {
+	return errors.Join(s.file.Sync(), s.write([]byte{dirty}, dirtyOffset), s.file.Sync())
+}
 
 func (s *stateFile) writeHead() error {
 	data, err := json.Marshal(s.head)
