@@ -147,8 +147,8 @@ func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOff
 	defer s.mu.Unlock()
 	now := oneOffFacts{
 		data:            c,
-		snapshotMissing: !nodedata.Exists(all.path(optSnapshot)),
-		genesisMissing:  !nodedata.Exists(all.path(optGenesis)),
+		snapshotMissing: nodedata.Missing(all.path(optSnapshot)),
+		genesisMissing:  nodedata.Missing(all.path(optGenesis)),
 	}
 	var done []string
 	if s.replayRequest != "" {

@@ -86,13 +86,17 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		raise(fsm.RaiseAlarm{Name: name, Subject: u.Config().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 	}
 	paths := nodedata.Paths{Config: u.Config, Setup: nextSetupOf(u)}
+	unmounted := lacksMount(paths)
 	data, err := nodedata.Open(nodedata.Options{
-		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step,
+		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step, Unmounted: unmounted,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := data.UndoInterrupted(); err != nil { // the node's next start tries again
+	if !unmounted { // otherwise the set-aside data would seem to be back already
+		err = data.UndoInterrupted()
+	}
+	if err != nil { // the node's next start tries again
 		log.Error("the node is not started", logkey.Err, err)
 		alarm("backup", fsm.CauseNodeNotStarted, "the node is not started: "+err.Error())
 	}

@@ -213,7 +213,7 @@ func (v survey) initialSource() startplan.Initial {
 	case source.IsURL(b.Snapshot):
 		named.Made = assumedTime
 	default:
-		named.Made, gone = modTime(b.Snapshot), !nodedata.Exists(b.Snapshot)
+		named.Made, gone = modTime(b.Snapshot), nodedata.Missing(b.Snapshot)
 	}
 	switch {
 	case sourceLabel(b) != "" && (named.New || !gone && !b.Latest):

@@ -48,7 +48,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if !Exists(log) { // an index alone is useless
+	if Missing(log) { // an index alone is useless
 		return true, false
 	}
 	if dir := filepath.Dir(log); m.isShortLog(dir) {
@@ -103,7 +103,7 @@ func (m *Mover) clearNewData(name string) error {
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(entry string) bool { return !Exists(filepath.Join(dir, entry)) })
+	entries = slices.DeleteFunc(entries, func(entry string) bool { return Missing(filepath.Join(dir, entry)) })
 	if len(entries) == 0 {
 		return nil
 	}

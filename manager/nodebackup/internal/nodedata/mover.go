@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Options are the dependencies of a Mover. All are required.
+// Options are the dependencies of a Mover. All but Unmounted are required.
 type Options struct {
 	Paths  Paths
 	Log    *slog.Logger
@@ -19,6 +19,8 @@ type Options struct {
 	Rename func(from, to string) error
 	Sync   func(path string) error // fsyncs a file or a folder's entries
 	Step   func(op string)         // called after each change on disk; tests kill the process there
+
+	Unmounted bool // a file system that held the node's data is missing, so a missing file proves nothing
 }
 
 // Mover moves, replaces and deletes the data of one node. It is safe for concurrent use.
@@ -48,7 +50,7 @@ func Open(o Options) (*Mover, error) {
 	if err := m.readSwap(); err != nil {
 		return nil, err
 	}
-	if m.swapIsObsolete() {
+	if !o.Unmounted && m.swapIsObsolete() {
 		return m, m.Settle()
 	}
 	return m, nil
@@ -59,7 +61,7 @@ func Open(o Options) (*Mover, error) {
 func (m *Mover) swapIsObsolete() bool {
 	s := m.swap
 	return s != nil && s.Operation != 0 && s.Up && s.State == InPlace && s.Snapshot != "" &&
-		!Exists(s.Snapshot) && !Exists(s.Aside)
+		Missing(s.Snapshot) && Missing(s.Aside)
 }
 
 // move renames a path and fsyncs both parent folders.

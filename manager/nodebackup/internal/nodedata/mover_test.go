@@ -170,3 +170,34 @@ func TestABootstrapRecordsWhetherThereWasData(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreOutlastsAMissingMount(t *testing.T) {
+	r := newRecorder(t)
+	r.put("restore/b/snapshot.bin")
+	r.must(r.Replace(7, "b", r.paths.Data("restore/b"), r.paths.Data("restore/b/snapshot.bin"), ""))
+	r.must(r.MarkUp())
+	r.must(os.RemoveAll(r.paths.Data()))
+	m, err := Open(Options{Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step, Unmounted: true})
+	r.must(err)
+	if _, unsettled := m.Unsettled(); !unsettled {
+		t.Error("got a committed restore, want one that can still be rolled back")
+	}
+}
+
+func TestARollbackWaitsForUnreadablePreviousData(t *testing.T) {
+	r := newRecorder(t)
+	r.put("blocks/blocks.log", "restore/x/blocks/blocks.log")
+	r.must(r.Replace(7, "x", r.paths.Data("restore/x"), "", ""))
+	aside := r.swap.Aside
+	r.must(os.Rename(aside, aside+".away"))
+	r.must(os.Symlink(aside, aside)) // a loop, so that every access fails
+	if err := r.PutBack(); err == nil {
+		t.Fatal("the rollback succeeded without the previous data, want an error")
+	}
+	r.must(os.Remove(aside))
+	r.must(os.Rename(aside+".away", aside))
+	r.must(r.Settle())
+	if got, want := files.Read(t, r.paths.Data("blocks/blocks.log")), "blocks/blocks.log"; got != want {
+		t.Errorf("got the block log %q, want %q", got, want)
+	}
+}

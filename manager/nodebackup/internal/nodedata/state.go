@@ -32,8 +32,8 @@ func (tx Tx) SetForkDBAside() bool {
 	if !Exists(m.forkDB()) || len(m.swap.Only) != 1 {
 		return false
 	}
-	var err error
-	if !Exists(m.swap.previousForkDB()) {
+	copied, err := lookUp(m.swap.previousForkDB())
+	if err == nil && !copied {
 		err = copyFile(m.forkDB(), m.swap.previousForkDB())
 	}
 	if err == nil {
