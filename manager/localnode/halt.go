@@ -96,9 +96,9 @@ func (n *Node) endHalt() {
 func (n *Node) haltFile() string { return filepath.Join(n.cfg.Manager.Home, "halted") }
 
 // continueHalt reports whether an earlier manager has halted the node, and if so keeps it halted: somebody may be
-// working on its data.
+// working on its data. On error it assumes a halt, which ends at once if the member is not in maintenance.
 func (n *Node) continueHalt() bool {
-	if _, err := os.Stat(n.haltFile()); err != nil {
+	if _, err := os.Stat(n.haltFile()); errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
 	n.halt.requestIndex.Store(1)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -121,6 +122,17 @@ func TestAHaltOutlastsTheManager(t *testing.T) {
 
 	l.set(true, false) // a maintenance without a halt
 	become(t, runManager(), node.StateRunning)
+	r.End()
+
+	if err := os.Symlink("halted", filepath.Join(r.Cfg.Manager.Home, "halted")); err != nil { // a loop
+		t.Fatal(err)
+	}
+	n = runManager()
+	if err := n.StartNode(t.Context()); err == nil {
+		t.Fatal("with an unreadable record of the halt: got a start, want a refusal")
+	}
+	l.set(false, false)
+	become(t, n, node.StateRunning)
 }
 
 // superviseNode opens a rig's node, as a manager does at its start.
