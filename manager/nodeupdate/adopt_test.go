@@ -2,8 +2,11 @@ package nodeupdate
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"roundtable/node"
@@ -83,5 +86,17 @@ func TestAnUnknownVersionDoesNotOutdateARunningRelay(t *testing.T) {
 		if offer := u.View().Offers; offer != "" {
 			t.Errorf("relays votes: %t: got the offer %q, want none", relaysVotes, offer)
 		}
+	}
+}
+
+func TestAnUnreadableConfigIsNotOverwritten(t *testing.T) {
+	r := newRig(t)
+	u := noderig.Must[*Updater](t)(r.openHome())
+	ini := filepath.Join(files.Mkdir(t, r.Cfg.Node.ConfigDir), "config.ini")
+	if err := os.Symlink(ini, ini); err != nil {
+		t.Fatal(err)
+	}
+	if err := u.Prepare(t.Context(), node.Program{Path: r.Bin}); !errors.Is(err, syscall.ELOOP) {
+		t.Errorf("got %v, want %v", err, syscall.ELOOP)
 	}
 }

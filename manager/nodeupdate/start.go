@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -114,7 +115,10 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		u.Log.Info("lines of node.config_template are replaced", "lines", strings.Join(b.Notes, "; "))
 	}
 	ini := filepath.Join(u.Config().Node.ConfigDir, "config.ini")
-	previous, _ := os.ReadFile(ini) // there is none before the first start
+	previous, err := os.ReadFile(ini)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // there is none before the first start
+		return hint.With(err, "it may have the only copy of a finalizer key: make it readable, or move it away")
+	}
 	if err := finalizerkey.KeepRemoved(u.Config().Manager.Home, string(previous), string(b.Text)); err != nil {
 		return err
 	}

@@ -186,7 +186,10 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 		return next, nil
 	}
 	// If the template was edited in place, the key remains only in the node's config.ini, if any.
-	running, _ := os.ReadFile(filepath.Join(configDir(home), "config.ini"))
+	running, err := os.ReadFile(filepath.Join(configDir(home), "config.ini"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", hint.With(err, "it may have the only copy of a finalizer key: make it readable, or move it away")
+	}
 	lines := finalizerkey.Dropped(home, old+"\n"+string(running), next)
 	kept, err := finalizerkey.AddTo(finalizerkey.Append(next, lines), home)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
 	"roundtable/node/gate"
@@ -34,7 +35,11 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 		return nil
 	}
 	if current.Topic == sharedconf.Encryption {
-		f.Content = p.withNeededKeys(f.Content, old, current.Repository)
+		content, err := p.withNeededKeys(f.Content, old, current.Repository)
+		if err != nil {
+			return err
+		}
+		f.Content = content
 	}
 	if p.checkDestination(f) != nil {
 		f.Path = importedName(s.Key)
@@ -48,21 +53,25 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 
 // withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The
 // members' key files then differ until the other members get those keys too.
-func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []byte {
-	old, _ := fields.ReadSecret(oldFile) // no keys, if it cannot be read
+func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) ([]byte, error) {
+	old, err := fields.ReadSecret(oldFile)
+	if err != nil && redact.CheckPath(oldFile) == nil && p.hasBackups(repository) {
+		return nil, hint.With(fmt.Errorf("the backups in %s may need this host's key: %w", repository, err),
+			"make the file readable, or move it away if no backup needs it")
+	}
 	text, err := textfile.Decode(replacement)
 	lost := slices.DeleteFunc(strings.Fields(old), func(key string) bool {
 		return !strings.HasPrefix(key, "AGE-SECRET-KEY-") || bytes.Contains(text, []byte(key))
 	})
 	if len(lost) == 0 || err != nil {
-		return replacement
+		return replacement, nil //nolint:nilerr // the check of the new configuration reports an invalid file
 	}
 	if !p.hasBackups(repository) {
-		return replacement
+		return replacement, nil
 	}
 	p.note("the backups in %s may need this host's key, so the key file has both keys. Copy the settings from this host "+
 		"to all others, and keep a safe copy of that file", repository)
-	return usertext.Append(text, []byte(strings.Join(lost, "\n")+"\n"))
+	return usertext.Append(text, []byte(strings.Join(lost, "\n")+"\n")), nil
 }
 
 // addFixedFile adds a file that cannot be relocated: it is in the jobs folder, or another file references its absolute

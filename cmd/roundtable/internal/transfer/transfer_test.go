@@ -328,3 +328,14 @@ func TestImportNamesMissingCredentials(t *testing.T) {
 		t.Errorf("got the warnings %s, want one about credentials", got)
 	}
 }
+
+func TestImportDoesNotReplaceAnUnreadableKeyOfExistingBackups(t *testing.T) {
+	source, target := newFullHome(t, ""), newFullHome(t, "")
+	c := target.config()
+	check(t, os.Remove(target.path("backup.key")))
+	check(t, os.Symlink("/proc/self/mem", target.path("backup.key"))) // reading its start gives EIO
+	_, err := Prepare(c, bytes.NewReader(source.export()), func(string) bool { return true })
+	if err == nil || !strings.Contains(err.Error(), "may need this host's key") {
+		t.Errorf("got %v, want a refusal that names the key", err)
+	}
+}
