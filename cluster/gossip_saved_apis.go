@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"maps"
 	"path/filepath"
 )
 
@@ -11,17 +10,15 @@ func SavedAPIs(dir string) map[string]string {
 	return readAddresses(filepath.Join(dir, "apis.json"), quiet)
 }
 
-// saveAPIs saves the members' API URLs if they differ from saved, and returns the URLs now saved.
-func (c *Cluster) saveAPIs(saved map[string]string) map[string]string {
+// saveAPIs saves the members' API URLs, once any is known.
+func (c *Cluster) saveAPIs(file *addressFile) {
 	known := map[string]string{}
 	for id, m := range c.machine.view.Load().Members {
 		if m.API != "" {
 			known[id] = m.API
 		}
 	}
-	if c.cfg.Dir == "" || saved != nil && maps.Equal(known, saved) || len(known) == 0 {
-		return saved
+	if len(known) > 0 {
+		file.save(known, c.log)
 	}
-	writeAddresses(filepath.Join(c.cfg.Dir, "apis.json"), known, c.log)
-	return known
 }

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,7 +16,7 @@ import (
 func TestSavedAPIs(t *testing.T) {
 	dir := t.TempDir()
 	c := &Cluster{cfg: Config{Dir: dir}, machine: newMachine(1<<62, func(err error) { t.Error(err) })}
-	var saved map[string]string
+	file := &addressFile{path: filepath.Join(dir, "apis.json")}
 	for _, want := range []map[string]string{{}, {"a": "https://a:9080", "b": "https://b:9080"}, {"a": "https://a:9080"}} {
 		s := *c.machine.view.Load()
 		s.Members = map[string]fsm.Member{"new": {ID: "new"}} // it has not told its API yet
@@ -22,7 +24,7 @@ func TestSavedAPIs(t *testing.T) {
 			s.Members[id] = fsm.Member{ID: id, API: url}
 		}
 		c.machine.view.Store(&s)
-		saved = c.saveAPIs(saved)
+		c.saveAPIs(file)
 		if d := cmp.Diff(want, SavedAPIs(dir)); d != "" {
 			t.Error(d)
 		}
@@ -32,5 +34,25 @@ func TestSavedAPIs(t *testing.T) {
 	}
 	if list := SavedAPIs(dir); len(list) != 0 {
 		t.Errorf("%v", list)
+	}
+}
+
+func TestAFailedWriteOfAddressesIsRepeated(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "raft")
+	file := &addressFile{path: filepath.Join(dir, "apis.json")}
+	want := map[string]string{"a": "https://a:9080"}
+	var log strings.Builder
+	for range 3 {
+		file.save(want, slog.New(slog.NewTextHandler(&log, nil)))
+	}
+	if got := strings.Count(log.String(), "\n"); got != 1 {
+		t.Errorf("got %d warnings, want 1", got)
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	file.save(want, quiet)
+	if d := cmp.Diff(want, SavedAPIs(dir)); d != "" {
+		t.Error(d)
 	}
 }

@@ -27,21 +27,20 @@ const (
 // dnsCache stores the last known address of each member's host name, across restarts, so that members find each other
 // while DNS is down. The addresses come from gossip; TLS verifies the peer's identity. A nil cache stores nothing.
 type dnsCache struct {
-	file   string // "": memory only
+	file   addressFile // without a path: memory only
 	lookup func(ctx context.Context, host string) (net.IP, error)
 
 	mu    sync.Mutex
 	known map[string]string
-	saved map[string]string
 }
 
 func newDNSCache(dir string, log *slog.Logger) *dnsCache {
 	n := &dnsCache{lookup: lookupIP, known: map[string]string{}}
 	if dir != "" {
-		n.file = filepath.Join(dir, "hosts.json")
-		n.known = readAddresses(n.file, log)
+		n.file.path = filepath.Join(dir, "hosts.json")
+		n.known = readAddresses(n.file.path, log)
 	}
-	n.saved = maps.Clone(n.known)
+	n.file.saved = maps.Clone(n.known)
 	return n
 }
 
@@ -91,15 +90,33 @@ func (n *dnsCache) reachable(ctx context.Context, address string) string {
 
 // save writes the cache if it has changed.
 func (n *dnsCache) save(log *slog.Logger) {
-	if n == nil || n.file == "" {
+	if n == nil {
 		return
 	}
 	n.mu.Lock()
 	known := maps.Clone(n.known)
 	n.mu.Unlock()
-	if !maps.Equal(known, n.saved) {
-		writeAddresses(n.file, known, log)
-		n.saved = known
+	n.file.save(known, log)
+}
+
+// addressFile is a file of addresses that one goroutine keeps up to date.
+type addressFile struct {
+	path    string // "": nothing is saved
+	saved   map[string]string
+	failing bool
+}
+
+// save writes the addresses unless the file has them. The next call repeats a failed write, without another warning.
+func (f *addressFile) save(known map[string]string, log *slog.Logger) {
+	if f.path == "" || maps.Equal(known, f.saved) {
+		return
+	}
+	if f.failing {
+		log = quiet
+	}
+	f.failing = !writeAddresses(f.path, known, log)
+	if !f.failing {
+		f.saved = known
 	}
 }
 
@@ -118,7 +135,7 @@ func readAddresses(file string, log *slog.Logger) map[string]string {
 	return known
 }
 
-func writeAddresses(file string, known map[string]string, log *slog.Logger) {
+func writeAddresses(file string, known map[string]string, log *slog.Logger) (written bool) {
 	b, err := json.Marshal(known)
 	if err == nil {
 		if err = os.WriteFile(file+".new", b, 0o600); err == nil {
@@ -128,4 +145,5 @@ func writeAddresses(file string, known map[string]string, log *slog.Logger) {
 	if err != nil {
 		log.Warn("addresses not saved", "file", file, logkey.Err, err)
 	}
+	return err == nil
 }
