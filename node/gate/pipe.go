@@ -31,6 +31,7 @@ type run struct {
 	ended       bool
 	frame       framer
 	main        []string // possible names of nodeos' main thread in this run's log; nil before the first line
+	mainIsGuess bool     // main must be looked up again at the next line
 	otherThread string   // thread of the last announcement that did not come from the main thread, "" if there was none
 	block       *announcedBlock
 	log         logHealth
@@ -221,8 +222,10 @@ func (r *run) doubtfulLine(text string) {
 }
 
 func (g *Gate) line(r *run, text string) {
-	if r.main == nil && hasHeader(trimJournalPrefix(text)) {
-		r.main = mainThreads(r.fd, r.adopted)
+	if (r.main == nil || r.mainIsGuess) && hasHeader(trimJournalPrefix(text)) {
+		names, final := mainThreads(r.fd, r.adopted)
+		r.main = names
+		r.mainIsGuess = !final
 	}
 	l, ok := r.leap.read(text, r.main)
 	if !ok {

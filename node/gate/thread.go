@@ -1,9 +1,12 @@
 package gate
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/proc"
 )
@@ -15,16 +18,18 @@ const threadWidth = headFile - 1 - headThread
 // its executable, with symlinks resolved (logger_config.cpp: get_thread_name). So the candidates are the programs whose
 // stdout is the run's pipe: nodeos and any wrapper script waiting for it. Call mainThreads at the run's first line, by
 // which time a wrapper that execs nodeos has done so. If no such process can be inspected (that requires the same user
-// and no file capabilities), the name is "nodeos".
-func mainThreads(pipe int, adopted bool) []string {
-	names := programsWithStdout(pipeName(pipe), adopted)
+// and no file capabilities), the name is "nodeos". final is false if this process lacked the resources to look.
+func mainThreads(pipe int, adopted bool) (names []string, final bool) {
+	pids, err := proc.Default.PIDs()
+	final = !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE) && !errors.Is(err, unix.ENOMEM)
+	names = programsWithStdout(pids, pipeName(pipe), adopted)
 	if len(names) == 0 {
 		names = []string{"nodeos"}
 	}
 	for i, name := range names {
 		names[i] = threadField(name)
 	}
-	return names
+	return names, final
 }
 
 // threadField truncates or pads a name as in a log line.
@@ -33,8 +38,7 @@ func threadField(name string) string {
 }
 
 // programsWithStdout lists the file names of the programs whose stdout is the given file in /proc.
-func programsWithStdout(stdout string, adopted bool) (names []string) {
-	pids, _ := proc.Default.PIDs()
+func programsWithStdout(pids []int, stdout string, adopted bool) (names []string) {
 	for _, pid := range pids {
 		if target, err := proc.Default.Link(pid, "fd/1"); err != nil || target != stdout {
 			continue

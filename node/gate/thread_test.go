@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"roundtable/test/files"
@@ -155,7 +156,26 @@ func TestAnAdoptedNodeKeepsItsNameWhenItsFileIsRenamed(t *testing.T) {
 	if err := errors.Join(err1, err2, os.Rename(program, program+".old")); err != nil {
 		t.Fatal(err)
 	}
-	if got := mainThreads(int(out.(*os.File).Fd()), true); !slices.Contains(got, threadField("nodeos")) {
+	if got, _ := mainThreads(int(out.(*os.File).Fd()), true); !slices.Contains(got, threadField("nodeos")) {
 		t.Errorf("got the names %q, want nodeos among them", got)
+	}
+}
+
+func TestTheMainThreadIsLookedUpAgainAfterALackOfDescriptors(t *testing.T) {
+	g := newGate(t, nil)
+	r := &run{fd: -1, block: &announcedBlock{}, lines: make(chan []byte, 2)}
+	line := strings.TrimSuffix(startLine(7, base+1, "eosio"), "\n")
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	for _, descriptors := range []uint64{0, limit.Cur} {
+		if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: descriptors, Max: limit.Max}); err != nil {
+			t.Fatal(err)
+		}
+		g.line(r, line)
+		if want := descriptors == 0; r.mainIsGuess != want {
+			t.Errorf("with %d descriptors: got a guess: %t, want %t", descriptors, r.mainIsGuess, want)
+		}
 	}
 }
