@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,7 +61,10 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	if hasUnindexedBlocks(log) {
 		return false, false
 	}
-	head, _ := readLogHead(log) // an empty file has no header
+	head, err := readLogHead(log)
+	if err != nil && !errors.Is(err, errLogHead) { // an empty file has no header
+		return false, false
+	}
 	if head.pruned || head.first == head.last {
 		return true, false
 	}

@@ -79,3 +79,13 @@ func TestOptionsForOneStartInATemplate(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnreadableLogIsNotSuperseded(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "blocks.log")
+	if err := os.Symlink("/proc/self/mem", log); err != nil { // reading its start gives EIO
+		t.Fatal(err)
+	}
+	if now, soon := DefaultLayout(t.TempDir()).Supersedes(log); now || soon {
+		t.Errorf("got now: %t and soon: %t, want neither", now, soon)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -198,8 +199,10 @@ func readLogHead(path string) (logHead, error) {
 	}
 	defer func() { _ = file.Close() }()
 	var b [8]byte
-	if _, err := file.ReadAt(b[:], 0); err != nil {
+	if _, err := file.ReadAt(b[:], 0); errors.Is(err, io.EOF) {
 		return logHead{}, errLogHead
+	} else if err != nil {
+		return logHead{}, err
 	}
 	version, first := binary.LittleEndian.Uint32(b[:4]), binary.LittleEndian.Uint32(b[4:])
 	h := logHead{pruned: version&logPruned != 0}
@@ -211,7 +214,10 @@ func readLogHead(path string) (logHead, error) {
 	}
 	h.headerFirst = first
 	index, err := os.Stat(indexPath(path))
-	if err != nil || index.Size() < 8 {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return logHead{}, err
+	}
+	if index == nil || index.Size() < 8 {
 		return h, nil
 	}
 	blocks := index.Size() / 8

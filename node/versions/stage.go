@@ -93,7 +93,7 @@ func (h *Home) check(req Request) error {
 func (h *Home) installedTags() string {
 	list, err := h.List()
 	if err != nil {
-		return "none"
+		return "unknown"
 	}
 	tags := []string{}
 	for _, l := range list {
