@@ -142,7 +142,10 @@ func (r *Record) restoreConfig() error {
 	return asOwner(filepath.Dir(r.Config), func() error {
 		file := r.oldConfigPath()
 		if file == r.Config {
-			guarded, _ := r.hasGuardFile()
+			guarded, err := r.hasGuardFile()
+			if err != nil {
+				return err
+			}
 			if _, err := os.Stat(file); guarded || errors.Is(err, fs.ErrNotExist) {
 				return r.missingConfigError()
 			}

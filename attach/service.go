@@ -272,7 +272,13 @@ func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string
 	if unit == "" {
 		return nil
 	}
-	out, _ := s.Run(ctx, "systemctl", "show", "--property=RuntimeDirectory,RuntimeDirectoryPreserve", unit)
+	out, err := s.Run(ctx, "systemctl", "show", "--property=RuntimeDirectory,RuntimeDirectoryPreserve", unit)
+	if err != nil {
+		return &Problem{
+			fmt.Sprintf("cannot tell whether systemd deletes nodeos' folders when %s stops: %v", unit, err),
+			"try again when systemctl answers",
+		}
+	}
 	var runtime []string
 	for line := range strings.Lines(out) {
 		if names, found := strings.CutPrefix(line, "RuntimeDirectory="); found && !strings.Contains(out, "Preserve=yes") {

@@ -116,6 +116,8 @@ func TestFoldersThatEndWithTheOldUnit(t *testing.T) {
 	m.unitHas("ReadWritePaths=-/run/nodeos-test\n")
 	m.configure(producerINI + "state-dir = /tmp/systemd-private-0f-nodeos.service-x/tmp/state\n")
 	m.refuses("PrivateTmp")
+	m.answers[show] = "!"
+	m.refuses("cannot tell whether systemd deletes")
 }
 
 func TestHomeMustFitTheGateSocketPath(t *testing.T) {
