@@ -77,11 +77,16 @@ func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Se
 	return raft.Server{}, errs
 }
 
-// readyToLead returns nil once a voter has answered a ping and stored all entries that the log had at that moment.
+// readyToLead returns nil once a voter that receives gossip is ready to commit.
 func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 	if p := c.Peers()[string(s.ID)]; p.Alive && p.Report.DeafAt != "" {
 		return fmt.Errorf("%s receives no gossip at %s", s.ID, p.Report.DeafAt)
 	}
+	return c.readyToCommit(ctx, s)
+}
+
+// readyToCommit returns nil once a voter has answered a ping and stored all entries that the log had at that moment.
+func (c *Cluster) readyToCommit(ctx context.Context, s raft.Server) error {
 	if !c.isResponsive(ctx, s) {
 		return fmt.Errorf("%s does not answer", s.ID)
 	}

@@ -54,7 +54,7 @@ func (c *Cluster) checkQuorumWithout(ctx context.Context, id string) error {
 	var mu sync.Mutex
 	for _, o := range c.otherVoters() {
 		wg.Go(func() {
-			if c.readyToLead(ctx, o) == nil {
+			if c.readyToCommit(ctx, o) == nil {
 				mu.Lock()
 				in.nodes[string(o.ID)] = Node{Alive: true, Seen: in.now}
 				mu.Unlock()
