@@ -22,6 +22,8 @@ import (
 const (
 	// defaultRoundSlots is the assumed round length if the schedule is unknown.
 	defaultRoundSlots = 21 * chain.WindowSlots
+	// maxRoundSlots is the longest possible round: nodeos refuses a schedule of more than 125 producers.
+	maxRoundSlots = 125 * chain.WindowSlots
 	// idleSlots is how long the lease may be free before a candidate must check the last round for such blocks. Nobody
 	// starts an old node during a normal failover.
 	idleSlots = 2 * chain.WindowSlots
@@ -124,7 +126,7 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 		switch {
 		case f == nil || f.Slot <= newest.Slot || now > f.Until || !s.Cluster.Ours(f.Producer):
 		// an impossible report must not stop production forever
-		case f.Until > f.Slot+defaultRoundSlots+countDelaySlots || f.Slot > now+maxHeadLead:
+		case f.Until > f.Slot+maxRoundSlots+countDelaySlots || f.Slot > now+maxHeadLead:
 		case !strings.HasPrefix(s.Cluster.ChainID, r.Chain) && s.Cluster.ChainID != "":
 		case f.Slot > s.Lease.Last || f.Proved && f.Slot >= s.Lease.First:
 			newest, ok = *f, true

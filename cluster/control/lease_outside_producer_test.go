@@ -53,6 +53,9 @@ func TestNobodyIsGrantedWhatAnotherNodeSigns(t *testing.T) {
 		{name: "of an earlier lease", change: func(s *fsm.State, f *health.Foreign, _ *leaseInput) {
 			s.Lease, f.Proved = fsm.Lease{Epoch: 5, Holder: "a", Incarnation: incA, First: 90, Last: 95}, true
 		}, grant: true},
+		{name: "the chain has 125 producers", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) {
+			f.Until = f.Slot + 125*chain.WindowSlots + countDelaySlots
+		}},
 		{name: "a report that would stop production for ever", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Until = 1 << 40 }, grant: true},
 		{name: "a block of the far future", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Slot, f.Until = 200, 240 }, grant: true},
 	} {
