@@ -231,12 +231,44 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return fmt.Sprintf("its clock is %d ms off the median", r.OffsetMs)
 	case r.Head.Slot+maxHeadLag < best:
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
+	case !planned && predatesRelease(s, id, r):
+		return "has not reported since it released the lease"
 	case !planned && hardfork.Benched(s, id, now):
 		return "has missed the hard fork, and still runs the previous version"
 	case !planned:
 		return behindStateReason(s, id, r, slotAt(now))
 	}
 	return ""
+}
+
+// predatesRelease reports whether the lease is released, and a member's report is older than its own last release. A
+// release travels at once, but a report may wait for the next heartbeat. Until then, the member looks fit, and would
+// get and release the lease as fast as raft commits.
+func predatesRelease(s *fsm.State, id string, r health.Report) bool {
+	if !s.Lease.Released {
+		return false
+	}
+	for _, l := range slices.Backward(append(slices.Clone(s.Past), s.Lease)) {
+		if l.Holder != id {
+			continue
+		}
+		if !l.Released || l.Incarnation != r.Incarnation {
+			return false
+		}
+		releasedAtOnce := l.Last < l.First // so no report has named its epoch
+		return r.Epoch == l.Epoch || (releasedAtOnce && r.At <= lastReleaseAt(s, id))
+	}
+	return false
+}
+
+// lastReleaseAt returns when a member last released the lease, in Unix milliseconds by its own clock; 0 if unknown.
+func lastReleaseAt(s *fsm.State, id string) int64 {
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == "lease.released" && e.Subject == id {
+			return e.At
+		}
+	}
+	return 0
 }
 
 // lastSignedSlot returns a lower bound for our last signed slot, from our finished windows and the last handoff.

@@ -50,7 +50,7 @@ func differsMaterially(a, b health.Report) bool {
 	return a.Node != b.Node || a.Fit != b.Fit || a.Reason != b.Reason || a.Paused != b.Paused || a.Sealed != b.Sealed ||
 		a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Withheld != b.Withheld || a.Doubled != b.Doubled || a.Chain != b.Chain ||
 		(a.Unsure == "") != (b.Unsure == "") || (a.Foreign == nil) != (b.Foreign == nil) || a.Forked != b.Forked ||
-		a.Service != b.Service
+		a.Service != b.Service || a.Epoch != b.Epoch
 }
 
 func (m *Manager) report(s *fsm.State) health.Report {
