@@ -297,6 +297,7 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	start(&leaseController{Manager: m, since: chain.SlotAt(since.UnixMilli())})
 	start(&handoffLeader{m})
 	start(&separationLeader{Manager: m})
+	start(newCutOffLeader(m, since))
 	start(&finalityLeader{Manager: m})
 	start(&scheduledHandoffLeader{Manager: m, since: since})
 }

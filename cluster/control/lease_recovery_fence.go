@@ -2,11 +2,13 @@ package control
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/capability"
 	"roundtable/internal/feature/fence"
 )
 
@@ -90,6 +92,19 @@ func possiblyRecovered(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	return unlikely, likely
 }
 
+// recoveryRuledOut reports whether this member leads, and every member that might have been recovered has accepted an
+// entry from it. Such a member is still in this group, even if its reports do not arrive.
+func (m *Manager) recoveryRuledOut(s *fsm.State, peers map[string]health.Peer, now chain.Slot) bool {
+	unlikely, likely := possiblyRecovered(s, peers, now)
+	leader, canTell := m.cluster.(capability.FollowerTracker)
+	for _, id := range slices.Concat(unlikely, likely) {
+		if !canTell || !leader.FollowedBy(id) {
+			return false
+		}
+	}
+	return true
+}
+
 // turnTakingVersion is the entry version that introduced taking turns.
 const turnTakingVersion = 7
 
@@ -98,10 +113,11 @@ const turnTakingVersion = 7
 func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) string {
 	side, why := fence.Survivor, "the lost members may have resumed"
 	if !s.Lease.Fenced() {
-		unlikely, likely := possiblyRecovered(s, m.cluster.Peers(), now)
-		if len(unlikely)+len(likely) == 0 {
+		peers := m.cluster.Peers()
+		if m.recoveryRuledOut(s, peers, now) {
 			return ""
 		}
+		unlikely, likely := possiblyRecovered(s, peers, now)
 		side, why = fence.OldGroup, strings.Join(append(likely, unlikely...), ", ")+" may have been recovered"
 	}
 	if _, _, seen := m.seenBlocks.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
