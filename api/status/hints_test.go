@@ -35,7 +35,7 @@ var safeHints = map[string]string{ // a pattern of the whole command, by reason
 	"it is no hint, and follows its condition in a text":       `roundtable home export \| ssh %s roundtable home import`,
 	"it is refused until the operator has stopped the manager": `roundtable recover --lost %s`,
 	"it is refused until the operator has filled it in":        `roundtable config set chain_id=ID`,
-	"it is offered only while nobody can sign":                 `timedatectl set-ntp true`,
+	"it is offered only while nobody can sign":                 `timedatectl set-ntp true|roundtable leader transfer`,
 	"it keeps the other lines, or changes nothing": `old=\$\(roundtable config get overlay\) && .*|` +
 		`roundtable config set --overlay - --wait`,
 	"makeHintsSafe withholds it where it could do harm": `roundtable (takeover|handoff --when now --wait ?|reload|` +

@@ -156,6 +156,9 @@ func (s *Snapshot) silenceText() string {
 
 // failoverText describes what will happen if the holder stays silent.
 func (s *Snapshot) failoverText() string {
+	if s.extendsUnheard(s.State.Lease.Holder) {
+		return "it still extends its lease, so only its reports are lost: " + unheardAdvice
+	}
 	end := "its range ends with this slot"
 	switch last := s.State.Lease.Last; {
 	case last > s.slot():

@@ -83,6 +83,9 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 // checkQuorumMargin reports a cluster with no voter to spare. A voter counts only while its log advances.
 func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
 	voters, working, state := 0, 0, "are alive"
+	if slices.ContainsFunc(down, s.runsUnheard) {
+		state = "are heard here"
+	}
 	for _, m := range members {
 		if m.Suffrage == "nonvoter" || m.Suffrage == "none" {
 			continue
@@ -200,13 +203,17 @@ func (s *Snapshot) allNodesOn(chainPrefix string) bool {
 }
 
 func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
-	d := alerts.Add(wire.AlertMemberDown, "member %s is not alive", m.ID).Member(m.ID)
+	state, advice := "is not alive", ""
+	if s.runsUnheard(m.ID) {
+		state, advice = "runs, but its reports do not arrive here", unheardAdvice
+	}
+	d := alerts.Add(wire.AlertMemberDown, "member %s %s", m.ID, state).Member(m.ID)
 	if m.SeenSeconds < 0 {
 		d.Detail(": no contact since this manager started").SinceAbout(s.Now.Add(-s.Uptime).UnixMilli())
 	} else {
 		d.Detail(": last heard %s ago", secondsText(m.SeenSeconds)).Since(s.Peers[m.ID].Seen.UnixMilli())
 	}
-	return d.optionalDetail(": ", s.server(m.ID).Trouble)
+	return d.optionalDetail(": ", s.server(m.ID).Trouble).optionalDetail("; ", advice)
 }
 
 // addNoStandby reports that no standby is fit. If an operator has excluded them all, that will not resolve itself, so

@@ -127,6 +127,13 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 // explainUnfit appends why a live member cannot sign, and how to repair it. It covers only one member, since one fit
 // member ends the outage.
 func (s *Snapshot) explainUnfit(d *Draft) {
+	for _, id := range s.State.MemberIDs() {
+		if s.State.Members[id].MaySign() && s.runsUnheard(id) && s.Leader != id {
+			d.Detail("; %s runs, but its reports do not arrive here, and another leader may hear it", id).
+				Hint("roundtable leader transfer")
+			return
+		}
+	}
 	for _, c := range s.Candidates {
 		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {
 			s.suggestRepair(c.ID, d.Detail("; %s", control.Explain(c.ID, c.Reason)))
