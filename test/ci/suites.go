@@ -45,7 +45,7 @@ var fastTier = []suite{
 	{"core", []step{
 		{extra: true, flags: "-short", tests: []selection{{packages: "test/sim test/mutation"}}},
 		{exact: true, tests: []selection{
-			{packages: "test/sim", names: "Repeats Seeds PutBackSeeds PassingFaults Schedules What.*Costs.*"},
+			{packages: "test/sim", names: "Repeats Seeds PutBackSeeds PassingFaults LastingFaults Schedules What.*Costs.*"},
 		}},
 		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},

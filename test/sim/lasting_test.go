@@ -1,0 +1,237 @@
+package sim_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+)
+
+// forever is the length of a fault that outlasts its test.
+const forever = span(time.Hour)
+
+// TestLastingFaults checks that production goes on under a fault that lasts, as long as a fit node reaches a majority,
+// and that the effects of other faults end with them.
+func TestLastingFaults(t *testing.T) {
+	if raced || testing.Short() {
+		t.Skip("many runs")
+	}
+	first, last := seedRange(t, 30)
+	for seed := first; seed <= last; seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			s := drawLastingFault(seed)
+			t.Log(s)
+			defer deterministic(seed)()
+			scheduledScenario(t, s, func(*world) {}, (*world).produceDespiteFault)
+		})
+	}
+}
+
+// drawLastingFault returns a world with one lasting fault and up to two that pass. One node, the survivor, stays usable.
+// In half of the worlds, the other nodes fail for good, too.
+func drawLastingFault(seed uint64) schedule {
+	d := dice{rand.New(rand.NewPCG(seed, 17))}
+	s := pick(d.Rand, schedule{Members: 3, Witnesses: 2}, schedule{Members: 3, Witnesses: 1},
+		schedule{Members: 3, Witnesses: 1}, schedule{Members: 3}, schedule{Members: 5, Witnesses: 2})
+	s.Seed = seed
+	s.Producers = pick(d.Rand, 2, 2, 3)
+	s.Savanna = d.IntN(2) == 0
+	s.Wire = d.long(500*time.Microsecond, 20*time.Millisecond)
+	s.P2P = d.long(time.Millisecond, 80*time.Millisecond)
+
+	var ids []string
+	for i := range s.Members {
+		ids = append(ids, fmt.Sprint("m", i+1))
+	}
+	nodes := ids[:s.Members-s.Witnesses]
+	survivor := pick(d.Rand, nodes...)
+	fault := d.lastingFault(ids, nodes, survivor)
+	if dropsOnlyManagerTraffic(fault) && d.IntN(3) == 0 {
+		s.Producers = 1 // without other producers, a node that is cut off rightly waits for our final blocks
+		s.Savanna = false
+	}
+	steps := []step{fault}
+	if d.IntN(2) == 0 {
+		kind := pick(d.Rand, "kill-node", "freeze-node")
+		for _, id := range without(nodes, survivor) {
+			steps = append(steps, step{Kind: kind, Who: id, For: forever})
+		}
+	}
+	for range d.IntN(3) {
+		steps = append(steps, d.passingFault(ids, survivor))
+	}
+	d.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	for i := range steps {
+		steps[i].After = d.long(50*time.Millisecond, 12*time.Second)
+	}
+	s.Steps = append([]step{{Kind: "leadership", To: pick(d.Rand, ids...)}}, steps...)
+	return s
+}
+
+func without(ids []string, id string) []string {
+	return slices.DeleteFunc(slices.Clone(ids), func(other string) bool { return other == id })
+}
+
+var firewallKinds = []string{"udp", "udp", "documents", "gossip-tcp", "gossip-port", "raft-port"}
+
+func dropsOnlyManagerTraffic(st step) bool { return slices.Contains(firewallKinds, st.Kind) }
+
+// lastingFault returns a fault of the network or of one member that leaves the survivor in contact with a majority.
+func (d dice) lastingFault(ids, nodes []string, survivor string) step {
+	st := step{Who: pick(d.Rand, survivor, pick(d.Rand, ids...)), Way: pick(d.Rand, "", "in", "out"), For: forever}
+	other := pick(d.Rand, without(ids, st.Who)...)
+	switch n := d.IntN(10); {
+	case n < 3:
+		st.Kind = "link"
+		st.To = other
+	case n < 9:
+		st.Kind = pick(d.Rand, firewallKinds...)
+		st.To = pick(d.Rand, "", other)
+		if st.Kind == "raft-port" && st.Who == survivor && st.To == "" {
+			st.Who = other // a member that no leader can dial gets no entries, so it is not fit
+		}
+	default:
+		st.Kind = pick(d.Rand, "kill", "freeze", "partition", "disk-full")
+		st.Who = pick(d.Rand, without(ids, survivor)...)
+		if !slices.Contains(nodes, st.Who) && st.Kind == "freeze" {
+			st.Kind = "freeze-manager"
+		}
+	}
+	return st
+}
+
+func (d dice) passingFault(ids []string, survivor string) step {
+	st := step{Who: survivor, For: d.long(500*time.Millisecond, 70*time.Second)}
+	st.Kind = pick(d.Rand, "kill", "kill", "freeze-manager", "disk-stall", "partition", "kill-node", "freeze-node")
+	if st.Kind != "kill-node" && st.Kind != "freeze-node" {
+		st.Who = pick(d.Rand, survivor, "leader", pick(d.Rand, ids...))
+	}
+	return st
+}
+
+// produceDespiteFault plays the schedule. Soon after the passing faults have ended, our next window must be signed.
+func (w *world) produceDespiteFault() error {
+	end := time.Now()
+	for _, st := range w.sched.Steps {
+		if err := errors.Join(w.pass(time.Duration(st.After)), w.begin(st)); err != nil {
+			return err
+		}
+		length := st.For
+		if length == forever {
+			length = 0
+		}
+		if until := time.Now().Add(time.Duration(length)); until.After(end) {
+			end = until
+		}
+	}
+	// The leadership may have to move twice, and a member needs 5 s to notice that it gets no entries.
+	if err := errors.Join(w.pass(time.Until(end)+2*recoveryTime), w.untilPosition(0)); err != nil {
+		return err
+	}
+	w.note("the window that must be signed begins")
+	window := chain.SlotAt(time.Now().UnixMilli())
+	if err := w.pass(7 * time.Second); err != nil {
+		return err
+	}
+	for slot := window; slot <= window.WindowLast(); slot++ {
+		if len(w.peers.by(slot)) == 0 {
+			return fmt.Errorf("got no block in slot %d of the window from slot %d, want all 12; %s",
+				slot-window, window, w.leaseReason())
+		}
+	}
+	return nil
+}
+
+func (w *world) leaseReason() string {
+	leader := w.leader()
+	if leader == nil || !leader.up() {
+		return "there is no leader"
+	}
+	return fmt.Sprintf("the leader %s says: %s", leader.id, leader.manager.LeaseReason())
+}
+
+// twoNodesAndAWitness runs a story once m1 holds the lease and the given member leads.
+func twoNodesAndAWitness(t *testing.T, leader string, story func(*world) error) {
+	t.Helper()
+	s := schedule{Seed: 3, Wire: span(time.Millisecond), P2P: span(10 * time.Millisecond), Producers: 2, Witnesses: 1}
+	scheduledScenario(t, s, func(*world) {}, func(w *world) error {
+		err := errors.Join(w.pass(3*time.Second), w.begin(step{Kind: "leadership", To: leader}), w.pass(3*time.Second))
+		if w.holder() != w.named("m1") || w.leader() != w.named(leader) {
+			return errors.Join(err, errors.New("the roles did not settle"))
+		}
+		return errors.Join(err, story(w))
+	})
+}
+
+func TestALeaderMakesWayForTheLastUsableNode(t *testing.T) {
+	for _, fault := range []step{
+		{Kind: "link", Who: "m1", To: "m2"},
+		{Kind: "link", Who: "m1", To: "m2", Way: "in"},
+		{Kind: "raft-port", Who: "m2", Way: "in"},
+	} {
+		t.Run(fault.Kind+fault.Way, func(t *testing.T) {
+			twoNodesAndAWitness(t, "m2", func(w *world) error {
+				return errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.lasting(fault, 0), w.resumes())
+			})
+		})
+	}
+}
+
+// A manager that starts after a long outage and hears nobody must rule out a recovery of the others.
+func TestAMemberWithoutUDPProducesAfterALongAbsence(t *testing.T) {
+	twoNodesAndAWitness(t, "m3", func(w *world) error {
+		return errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.lasting(step{Kind: "udp", Who: "m1"}, 0),
+			w.absence(2*time.Minute, w.named("m1")), w.pass(recoveryTime), w.resumes())
+	})
+}
+
+func TestADeadMemberRarelyMovesTheLeadership(t *testing.T) {
+	twoNodesAndAWitness(t, "m3", func(w *world) error {
+		witness := w.named("m3").cluster
+		before := witness.Metrics().Term
+		err := errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.kill(w.named("m1")), w.pass(5*time.Minute))
+		if got := witness.Metrics().Term - before; got > 10 {
+			return fmt.Errorf("got %d elections in 5 minutes, want at most 10", got)
+		}
+		return err
+	})
+}
+
+func TestOneCrashTakesOneLease(t *testing.T) {
+	crash := func(w *world, ids ...string) (errs error) {
+		for _, id := range ids {
+			errs = errors.Join(errs, w.begin(step{Kind: "kill-node", Who: id, For: span(2 * time.Second)}))
+		}
+		return errs
+	}
+	for name, c := range map[string]struct {
+		standbyDown bool
+		crashing    []string
+		want        uint64
+	}{
+		"the last usable node": {true, []string{"m1"}, 1},
+		"both nodes at once":   {false, []string{"m1", "m2"}, 2}, // the second may still look fit
+	} {
+		t.Run(name, func(t *testing.T) {
+			twoNodesAndAWitness(t, "m3", func(w *world) (err error) {
+				if c.standbyDown {
+					err = w.lasting(step{Kind: "kill-node", Who: "m2"}, 0)
+				}
+				for _, moment := range []time.Duration{10, 120, 260, 390} {
+					err = errors.Join(err, w.untilPosition(0), w.pass(moment*time.Millisecond))
+					before := w.newest().Lease.Epoch
+					err = errors.Join(err, crash(w, c.crashing...), w.pass(5*time.Second))
+					if got := w.newest().Lease.Epoch - before; got == 0 || got > c.want {
+						return fmt.Errorf("%d ms into a slot: got %d new leases, want 1 to %d", moment, got, c.want)
+					}
+				}
+				return err
+			})
+		})
+	}
+}
