@@ -1,9 +1,12 @@
 package setup
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"roundtable/config"
 	"roundtable/durable"
@@ -83,15 +86,26 @@ func permitFounding(home string, tokens []fsm.Token) error {
 	return manager.PermitFounding(home)
 }
 
+var initialRoles = []string{fsm.RoleAdmin, fsm.RoleOperate, fsm.RoleRead}
+
 // createInitialTokens creates one token per role. Their hashes stay in the founder's home until they are stored in the
 // cluster's state. printTokens prints the tokens or their location.
 func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
 	hashed := slices.Clone(more)
 	var secrets [][2]string
-	for _, role := range []string{fsm.RoleAdmin, fsm.RoleOperate, fsm.RoleRead} {
+	for _, role := range initialRoles {
 		text, id, hash := security.NewToken()
 		hashed = append(hashed, fsm.Token{ID: id, Name: role, Role: role, Hash: hash})
 		secrets = append(secrets, [2]string{role, text})
+	}
+	if dir != "" {
+		if err := removeOwnTokenFiles(home, dir); err != nil {
+			return nil, err
+		}
+	}
+	// The hashes come first, so that a rerun can tell this run's files from others.
+	if err := manager.KeepTokens(home, hashed); err != nil {
+		return nil, err
 	}
 	if dir != "" {
 		for _, t := range secrets {
@@ -99,9 +113,6 @@ func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printT
 				return nil, err
 			}
 		}
-	}
-	if err := manager.KeepTokens(home, hashed); err != nil {
-		return nil, err
 	}
 	return func() {
 		if firststart.Pending(home) { // if saving fails, a rerun of init prints new tokens
@@ -119,6 +130,34 @@ func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printT
 		}
 		host.printf("")
 	}, nil
+}
+
+// removeOwnTokenFiles removes the token files that an interrupted init of this home has left in dir, and no others.
+func removeOwnTokenFiles(home, dir string) error {
+	hashes, err := os.ReadFile(filepath.Join(home, "tokens.json"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, role := range initialRoles {
+		file := filepath.Join(dir, role+".token")
+		text, err := os.ReadFile(file)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if !strings.Contains(string(hashes), security.HashToken(strings.TrimSpace(string(text)))) {
+			continue
+		}
+		if err := errors.Join(os.Remove(file), durable.Sync(dir)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func printNextSteps(host Host, m homeSpec) {
