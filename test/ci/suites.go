@@ -2,7 +2,7 @@ package main
 
 // unitPackages leaves out the packages in which every test needs a cluster, Docker, Ansible or a browser.
 const unitPackages = "... -test/backup -test/balance -test/drills -test/install -test/operations -test/page " +
-	"-test/jobs -test/lastresort -test/public -test/reader -test/relays"
+	"-test/jobs -test/lastresort -test/power -test/public -test/reader -test/relays"
 
 // clusterPackages have the tests that start clusters of real processes.
 const clusterPackages = "test test/backup test/balance test/drills test/jobs test/lastresort " +
@@ -93,6 +93,9 @@ var fullTier = []suite{
 			prepare: s3Server,
 			env:     []string{"ROUNDTABLE_TEST_NO_PRODUCER=1"},
 			tests:   []selection{{packages: "test/episodes", names: "Random.*", clusters: 2}}},
+		{clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 2, tests: []selection{
+			{packages: "test/power", clusters: 2},
+		}},
 	}},
 	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
 		tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
@@ -134,6 +137,9 @@ var fullTier = []suite{
 		{extra: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
 			{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
+		}},
+		{extra: true, clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 4, tests: []selection{
+			{packages: "test/power", clusters: 2},
 		}},
 		{extra: true, prepare: s3Server, clusters: clustersAtOnce, env: customSetup, tests: []selection{
 			{packages: "test/backup", names: "ANewMemberIsFilledFromADataBackup ANewMemberBeginsFromASnapshotFile"},
