@@ -123,6 +123,10 @@ var kinds = map[string]struct {
 	NoteCrash{}.Kind():     {decoder[NoteCrash], crashSince},
 	EndTrial{}.Kind():      {decoder[EndTrial], trialSince},
 	FailTrial{}.Kind():     {decoder[FailTrial], trialSince},
+
+	CorrectTimes{}.Kind():   {decoder[CorrectTimes], rescheduleSince},
+	RescheduleJob{}.Kind():  {decoder[RescheduleJob], rescheduleSince},
+	ReschedulePlan{}.Kind(): {decoder[ReschedulePlan], rescheduleSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

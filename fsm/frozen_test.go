@@ -213,6 +213,17 @@ func TestFreeze(t *testing.T) {
 		start(PutBackup{Operation: newest(t, w.live).ID, Incarnation: signer.Incarnation, Backup: found, From: scan.from},
 			"ok s", "done")
 	}
+	const year = 365 * 24 * hour
+	put(Entry{At: year, By: "a", Command: PutToken{Token{ID: "early", Name: "early", Role: RoleRead, Hash: hash1, Expires: year + hour}}})
+	start(CorrectTimes{})
+	start(CorrectTimes{})
+	start(PutPlan{planned(func(p *Plan) { p.Due = year })})
+	start(ReschedulePlan{ID: "nightly", Due: year, Next: hour, Since: year - hour})
+	put(Entry{At: year, By: "a", Command: ReschedulePlan{ID: "nightly", Due: hour}})
+	hourly := JobSpec{ID: "hourly", Kind: JobWorker, Needs: "index", When: JobSchedule{Every: hour}, Timeout: 60_000, Backoff: 4000}
+	start(PutJob{Spec: hourly, Due: year})
+	start(RescheduleJob{ID: "hourly", Due: year, Next: hour, Since: year - hour})
+	put(Entry{At: year, By: "a", Command: RescheduleJob{ID: "hourly", Due: hour}})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

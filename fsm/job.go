@@ -22,6 +22,8 @@ type Job struct {
 	// DroppedAt is when a firing was last dropped, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
+	Former FormerSchedules `json:"former,omitempty"` // since version 12
+
 	// Displaced lists the dropped firings, oldest first. Since version 8.
 	Displaced []Displaced `json:"displaced,omitempty"`
 

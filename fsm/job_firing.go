@@ -237,6 +237,9 @@ func (c FireJob) apply(s *State, e Entry) error {
 		return err
 	}
 	t.MayRepeat = mayRepeat
+	if t.Kind == TriggerSchedule {
+		j.Former = nil
+	}
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.recordDisplaced(&j, e.At, t, c.Displaced)
 	canProve := j.NeedsProof() && s.useVersion(proofSince)

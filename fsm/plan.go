@@ -37,6 +37,8 @@ type Plan struct {
 	Skipped   uint64 `json:"skipped,omitempty"`
 	Why       string `json:"why,omitempty"` // why the last firing was skipped
 	Actor     string `json:"actor,omitempty"`
+
+	Former FormerSchedules `json:"former,omitempty"` // since version 12
 }
 
 const defaultRetrySince = 10
@@ -157,6 +159,7 @@ func (c PutPlan) apply(s *State, e Entry) error {
 		return err
 	}
 	p.Try, p.Fired, p.FiredAt, p.Operation, p.Count, p.Skipped, p.Why = 0, old.Fired, old.FiredAt, old.Operation, old.Count, old.Skipped, old.Why
+	p.Former = nil
 	p.Actor, p.Task.Cancel, p.Task.Why = clip(e.Actor), false, ""
 	s.Plans = withKey(s.Plans, p.ID, p)
 	s.addHistory(e, "plan.put", p.ID, "%s in %s", p.Name, p.Task.Repository)
@@ -245,6 +248,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	default:
 		p.FiredAt = max(p.Due, int64(p.DueBlock))
 		p.Due, p.DueBlock, p.Try = c.Next, c.NextBlock, 0
+		p.Former = nil
 	}
 	if c.Skip != "" {
 		p.Skipped, p.Why = p.Skipped+1, clip(c.Skip)

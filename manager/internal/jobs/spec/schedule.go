@@ -16,11 +16,11 @@ var events = strings.Fields(`
 	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
 	alarm.diverged alarm.superseded alarm.votes
 	backup.damaged backup.done backup.dropped backup.expired backup.found backup.set
-	chain.rolled_back cluster.chain cluster.finalized cluster.overlay cluster.recovered cluster.set
+	chain.rolled_back clock.corrected cluster.chain cluster.finalized cluster.overlay cluster.recovered cluster.set
 	leader.transferred lease.granted lease.released lease.transferred maintenance.ended
 	member.admitted member.back member.invited member.joined member.lost member.removed member.set member.started
 	operation.cancel operation.canceled operation.done operation.expired operation.failed operation.fault
-	operation.started operation.step plan.put plan.removed plan.set plan.skipped
+	operation.started operation.step plan.put plan.removed plan.rescheduled plan.set plan.skipped
 	production.reclaimed production.withheld production.yielded quorum.lost
 	round.corrected round.filled round.missed round.schedule round.uncounted token.created token.removed`)
 
