@@ -43,6 +43,7 @@ var siblings = map[string]string{
 	"internal/feature/sharedconf":    "config textfile",
 	"internal/feature/verifyrest":    "fsm",
 	"internal/feature/capability":    "fsm",
+	"internal/feature/chaintime":     "fsm cluster/health cluster/control",
 	"internal/feature/hardfork":      "fsm",
 	"internal/feature/leaseanswer":   "fsm",
 	"internal/feature/downtime":      "fsm",

@@ -83,7 +83,11 @@ func (l *planner) plan(j fsm.Job) decision {
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.planFiring(j)
-	case j.Disabled:
+	}
+	if move := l.reschedule(j); move != nil { // a disabled job could not be enabled without it
+		return decision{command: move}
+	}
+	if j.Disabled {
 		return decision{}
 	}
 	d := l.fire(j)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/chaintime"
 )
 
 // sweep returns the command that deletes or unlists a job's expired output item, or nil, and when it became due. An
@@ -11,8 +12,9 @@ import (
 func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 	var elsewhere *fsm.Runner
 	chosen, reason := false, ""
+	reached := chaintime.Reached(l.state, l.peers, l.at).UnixMilli()
 	for _, item := range j.Items {
-		if !item.Expired(l.millis()) {
+		if !item.Expired(reached) {
 			continue
 		}
 		at := item.Expires
