@@ -140,6 +140,7 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 	for _, c := range []control.Controller{
 		&operationLeader{Coordinator: m, since: since, refused: map[uint64]uint64{}, logged: map[uint64]string{}},
 		&planLeader{Coordinator: m, since: since},
+		&timeCorrector{Coordinator: m, since: since},
 		&sweepController{Coordinator: m},
 		&rolloutController{Coordinator: m},
 		&wrongVersionController{Coordinator: m},

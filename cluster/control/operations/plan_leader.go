@@ -53,6 +53,10 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		if !ok {
 			continue // removed while another plan was firing
 		}
+		if move := planReschedule(s, plan, now); move != nil && globalReason == "" {
+			errs = errors.Join(errs, control.Propose(ctx, c.cluster, *move, ""))
+			continue
+		}
 		fire, reason := planFire(c.fireInputFor(s, plan, c.since))
 		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
 			fire, reason = nil, globalReason

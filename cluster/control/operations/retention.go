@@ -37,7 +37,7 @@ func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time
 		if leader == "" || retentionMember(s, c.cluster.Peers(), leader, name) != c.id {
 			continue
 		}
-		for _, e := range planRetention(s, name, c.backups.Expired, c.now()) {
+		for _, e := range planSafeRetention(s, c.cluster.Peers(), name, c.backups.Expired, c.now()) {
 			errs = errors.Join(errs, control.Propose(ctx, c.cluster, e, ""))
 		}
 	}
