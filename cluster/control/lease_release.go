@@ -98,7 +98,7 @@ func nodeHangs(in releaseInput) bool {
 // hasFreshSuccessor reports whether one of the successors has not released the lease recently.
 func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	for _, e := range slices.Backward(s.History) {
-		if now.Sub(time.UnixMilli(e.At)) > successorCooldown {
+		if now.Sub(time.UnixMilli(e.At)).Abs() > successorCooldown {
 			break
 		}
 		if e.Kind == "lease.released" {

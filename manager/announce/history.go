@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/feature/chaintime"
 )
 
 const (
@@ -91,6 +92,9 @@ func (t *tracker) readHistory(in input) {
 
 func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	at := time.UnixMilli(e.At)
+	if at.Sub(in.now) > chaintime.Tolerance { // the clock was ahead, and the event must not wait for that time
+		at = in.now
+	}
 	event, lost := eventOf(e)
 	if e.Kind == "lease.released" && in.yielded { // the operator requested it
 		event.Severity, lost = wire.Info, ""
@@ -118,7 +122,7 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 // logged it.
 func (t *tracker) presumeQuorumAlert(in input) {
 	e := t.quorumLost
-	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)) < failoverWindow {
+	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)).Abs() < failoverWindow {
 		return
 	}
 	t.quorumLost = nil

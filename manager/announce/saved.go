@@ -46,7 +46,10 @@ func load(file, name string, now time.Time) *receiver {
 // restore builds a receiver from its saved state. The peers' logs supply what was sent since.
 func restore(name string, s savedState, now time.Time) *receiver {
 	t := newTracker()
-	maps.Copy(t.log, s.Log)
+	for key, e := range s.Log {
+		e.Tried = notAfter(e.Tried, now)
+		t.log[key] = e
+	}
 	if s.History != nil && now.Sub(s.Time) < maxAbsence {
 		t.cursor, t.hasCursor = *s.History, true
 	}
@@ -54,17 +57,32 @@ func restore(name string, s savedState, now time.Time) *receiver {
 		if a == nil {
 			continue
 		}
+		a.Began = notAfter(a.Began, now)
+		a.Gone = notAfter(a.Gone, now)
 		a.key = keyOf(a.Alert) // an older version's key may differ
 		if t.alerts[a.key] = a; s.Log == nil && a.BeginSent && !a.Closed {
 			t.log.put(a.key, entry{Alert: new(a.Alert)}, a.Began)
 		}
 	}
 	t.pending = slices.DeleteFunc(s.Pending, func(h *historyEvent) bool { return h == nil })
+	for _, h := range t.pending {
+		if s.Time.After(now) { // the clock went back, so the event keeps the delay that it had left
+			h.DueAt = now.Add(h.DueAt.Sub(s.Time))
+		}
+	}
 	r := &receiver{name: name, tracker: t}
 	if s.Failing {
 		r.problem = errFailedEarlier
 	}
 	return r
+}
+
+// notAfter caps a time that a clock which was ahead may have recorded.
+func notAfter(t, now time.Time) time.Time {
+	if t.After(now) {
+		return now
+	}
+	return t
 }
 
 func (r *receiver) saved(now time.Time) savedState {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/chaintime"
 	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
@@ -101,7 +102,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		r.mu.Lock()
 		r.listed[id] = v.job
 		r.mu.Unlock()
-		outdated := job.File != nil && !touched && v.modified.UnixMilli() <= job.File.Modified
+		outdated := job.File != nil && !touched && (v.isFromTheFuture() || v.modified.UnixMilli() <= job.File.Modified)
 		if job.HasFile(r.cfg.Member) || outdated {
 			return
 		}
@@ -130,6 +131,10 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		r.propose(ctx, fsm.WithdrawJobFile{ID: id})
 	}
 }
+
+// isFromTheFuture reports whether a clock that was ahead has dated the file. Such a file is the newest when it is first
+// offered, but never wins back against a later change.
+func (v version) isFromTheFuture() bool { return time.Until(v.modified) > chaintime.Tolerance }
 
 var errSuperseded = errors.New("it is older than the version that was last in effect")
 
