@@ -81,7 +81,8 @@ func (b *backups) parseSnapshotRestore(
 	}, err
 }
 
-// hasMajority reports whether a leader answers within majorityTimeout.
+// hasMajority reports whether a leader answers within majorityTimeout. On error it asks again until then, since the
+// time limit is the question.
 func (s *Server) hasMajority(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
 	defer cancel()

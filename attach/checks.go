@@ -73,7 +73,8 @@ func (m *move) decideRole(now *survey) {
 	}
 }
 
-// signsAlone reports whether the current node works, although nobody else has produced a block in the last round.
+// signsAlone reports whether the current node works, although nobody else has produced a block in the last round. On
+// error it returns false, which waives no check.
 func (m *move) signsAlone(ctx context.Context, now *survey) bool {
 	if !m.oldSigns || now.schedules == nil || (m.detaching() && !now.state.Ready) {
 		return false

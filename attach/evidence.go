@@ -140,6 +140,7 @@ func (p *Plan) log(ctx context.Context, s *System) []byte {
 	return p.cachedLog
 }
 
+// readLog returns the tail of a node's log. On error it is empty, like the log of a node that logs elsewhere.
 func readLog(ctx context.Context, s *System, n *running.Node) []byte {
 	if tail := s.Proc.LogTail(n.PID, logTailBytes); tail != nil || n.Unit == "" {
 		return tail

@@ -65,6 +65,7 @@ func (s *System) checkUnit(ctx context.Context, n *running.Node) error {
 // wrappers are shells, and programs that only run one command and wait for it.
 var wrappers = []string{"sh", "bash", "dash", "ash", "ksh", "zsh", "su", "sudo", "runuser", "flock", "time"}
 
+// isWrapper reports whether a process is a known wrapper. On error it returns false, so attach asks for the unit.
 func (s *System) isWrapper(pid int) bool {
 	program, err := os.Readlink(filepath.Join(string(s.Proc), strconv.Itoa(pid), "exe"))
 	return err == nil && slices.Contains(wrappers, filepath.Base(strings.TrimSuffix(program, " (deleted)")))

@@ -77,7 +77,8 @@ func (r *Record) missingConfigError() error {
 	return &Problem{savedConfigPath(r.Config) + " is missing", "put the old node's configuration there"}
 }
 
-// configRewritten reports whether config.ini is neither the guard file nor the same as the file that was set aside.
+// configRewritten reports whether config.ini is neither the guard file nor the same as the file that was set aside. On
+// error it returns true, so the file is kept.
 func (r *Record) configRewritten() bool {
 	current, err := textlimit.ReadFile(r.Config)
 	if errors.Is(err, fs.ErrNotExist) || r.oldConfigPath() == r.Config || strings.Contains(string(current), guardMark) {

@@ -80,7 +80,8 @@ func (m *move) stopEarlierManager(ctx context.Context) (wasNeeded bool, err erro
 	return state.Needed, err
 }
 
-// hasHome reports whether the home is complete, so that a manager can run in it.
+// hasHome reports whether the home is complete, so that a manager can run in it. On error it returns true, since a
+// manager may be running there.
 func (r *Record) hasHome() bool {
 	_, err := os.Stat(filepath.Join(r.Home, "config.toml"))
 	return !errors.Is(err, os.ErrNotExist)

@@ -84,7 +84,8 @@ func (m *move) canStartManager() bool {
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.homeRenamed() && (r.installed() || m.service != nil)
 }
 
-// installed reports whether the files that attach adds for the manager's unit are in place.
+// installed reports whether the files that attach adds for the manager's unit are in place. On error a file counts as
+// present, since the manager may then be started.
 func (r *Record) installed() bool {
 	return len(r.Files) == 0 || slices.ContainsFunc(r.Files, func(file string) bool {
 		if isLinkedHomeFile(file) { // it may be older than the attach

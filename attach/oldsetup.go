@@ -97,7 +97,8 @@ func (r *Record) staysPassive(setup oldSetup) bool {
 	return wasPaused || startsPaused(setup.settings) || len(setup.accounts) == 0
 }
 
-// needsPause reports whether a standby must be given pause-on-startup, because it might sign without it.
+// needsPause reports whether a standby must be given pause-on-startup, because it might sign without it. On error it
+// pauses a node that is being detached, whose setup may have changed.
 func (m *move) needsPause(ctx context.Context) bool {
 	setup, err := m.System.readOldSetup(ctx, m.r)
 	// Here the record may add to what is seen: a needless pause does less harm than a second signer.

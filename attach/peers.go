@@ -180,7 +180,8 @@ func dialedPeers(settings []options.Setting) (peers []string) {
 	return peers
 }
 
-// reachesAny reports whether one of the addresses accepts a connection from this host.
+// reachesAny reports whether one of the addresses accepts a connection from this host. On error an address does not
+// count, since only a connection proves that it works.
 func (m *move) reachesAny(ctx context.Context, addresses []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

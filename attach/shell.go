@@ -217,7 +217,8 @@ func isInterpreter(word string) bool {
 	return word == "." || slices.Contains(wrappers, name) || slices.Contains([]string{"source", "python", "perl", "node"}, name)
 }
 
-// rootControls reports whether only root can change or redirect a path.
+// rootControls reports whether only root can change or redirect a path. On error it returns false, so the path is not
+// trusted.
 func rootControls(path string) bool {
 	return durable.Walk(path, func(_ string, info fs.FileInfo) error {
 		if !onlyRootWrites(info) {

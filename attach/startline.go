@@ -163,6 +163,8 @@ func (s *System) startCommand(ctx context.Context, r *Record) (command startPart
 	return command, err
 }
 
+// isUnreadable reports whether a regular file may not be read. On error it returns false: most words of a command name
+// no file.
 func isUnreadable(file string) bool {
 	info, err := os.Stat(file)
 	return err == nil && info.Mode().IsRegular() && unix.Access(file, unix.R_OK) != nil

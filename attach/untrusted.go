@@ -90,13 +90,15 @@ func (s *System) unconfirmedReason(ctx context.Context, r *Record) string {
 	return ""
 }
 
-// userControls reports whether asOwner would switch to the manager's user for a path.
+// userControls reports whether asOwner would switch to the manager's user for a path. On error it returns false, so the
+// record is not trusted.
 func (r *Record) userControls(path string) bool {
 	uid, _, err := controllerOf(path)
 	return err == nil && int(uid) == r.Manager.UID
 }
 
-// namedIn reports whether a file contains prefix followed by the record's home.
+// namedIn reports whether a file contains prefix followed by the record's home. On error it returns false, so the
+// record is not trusted.
 func (r *Record) namedIn(file, prefix string) bool {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return false
@@ -105,6 +107,8 @@ func (r *Record) namedIn(file, prefix string) bool {
 	return strings.Contains(string(text), prefix+r.Home+" ") || strings.Contains(string(text), prefix+r.Home+"\n")
 }
 
+// containerHasGuard reports whether the record's container mounts the guard file. On error it returns false, so the
+// record is not trusted.
 func (s *System) containerHasGuard(ctx context.Context, r *Record) bool {
 	o := r.Owner
 	isOption := strings.HasPrefix(o.Container, "-") || strings.HasPrefix(o.Name, "-")

@@ -47,7 +47,8 @@ func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Pr
 	return m.info(), nil
 }
 
-// Restored reports whether a folder was created by Restore, from which backup, and whether the restore finished.
+// Restored reports whether a folder was created by Restore, from which backup, and whether the restore finished. On
+// error ok is false, so the folder is not taken for a finished restore.
 func Restored(dir string) (id string, done, ok bool) {
 	m, err := readMark(dir)
 	return m.Backup, m.Done, err == nil

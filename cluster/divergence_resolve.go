@@ -50,7 +50,8 @@ func (c *Cluster) resolveDivergence() {
 }
 
 // hasWon reports whether a rival commits entries without this member. Both histories can have a majority if a VM
-// snapshot predates a membership change. In that case the longer history wins.
+// snapshot predates a membership change. In that case the longer history wins. On error from the rival it returns
+// false, so that a history is given up only for one that was seen to commit.
 func (c *Cluster) hasWon(r rival) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()

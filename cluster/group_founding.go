@@ -259,6 +259,7 @@ func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
 	return list
 }
 
+// resolveHostPort returns the IP forms of a host name and port. On error there are none, and only the name is compared.
 func resolveHostPort(ctx context.Context, address string) []string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || net.ParseIP(host) != nil {

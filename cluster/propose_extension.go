@@ -69,7 +69,8 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	}
 }
 
-// queryHungIndex returns the leader's last index if it reports a hung disk, otherwise 0.
+// queryHungIndex returns the leader's last index if it reports a hung disk, otherwise 0. On error it returns 0 too: a
+// silent leader is replaced by an ordinary election.
 func (c *Cluster) queryHungIndex(leader string) uint64 {
 	if leader == c.cfg.ID {
 		return c.hungAt()

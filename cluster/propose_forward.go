@@ -274,7 +274,8 @@ func (c *Cluster) Reaches(ctx context.Context, member string) bool {
 }
 
 // isResponsive reports whether a member answers before ctx ends; even "not the leader" counts. If an existing stream
-// breaks, it tries a new one, since the member may have restarted.
+// breaks, it tries a new one, since the member may have restarted. On error it returns false: a member that cannot be
+// reached does not count toward a majority.
 func (c *Cluster) isResponsive(ctx context.Context, s raft.Server) bool {
 	reused := c.streamTo(string(s.ID)) != nil
 	_, err := c.call(ctx, string(s.ID), request{Op: opPing})

@@ -55,6 +55,7 @@ func (c *Config) listingValue(f field) string {
 var relativeName = regexp.MustCompile(`^(github\.com/[\w.-]+/)?[\w.{}*-]+$`)
 
 // isKnownPath reports whether a key's value names a file or is the default. Any other value may be a misplaced secret.
+// On error it returns false, which hides the value.
 func (c *Config) isKnownPath(key, path string) bool {
 	defaults := Default()
 	defaults.Manager.Home = c.Manager.Home

@@ -33,7 +33,8 @@ func (c *Config) fillHome() {
 	}
 }
 
-// hasRunManager reports whether a manager has used a folder as its home.
+// hasRunManager reports whether a manager has used a folder as its home. On error it returns false, since no manager
+// could use that folder now.
 func hasRunManager(dir string) bool {
 	return slices.ContainsFunc([]string{"raft", "manager.lock"}, func(name string) bool {
 		_, err := os.Lstat(filepath.Join(dir, name))

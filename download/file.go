@@ -121,6 +121,7 @@ func (f *fetch) mayKeepPart(err error) bool {
 }
 
 // previousAttempt reads the state of an earlier attempt at the same file. Leftovers of any other download are deleted.
+// On error they are deleted too, which only costs time.
 func (f *fetch) previousAttempt() (n metadata, have int64) {
 	text, err := os.ReadFile(f.metadataPath())
 	if err == nil {
@@ -133,6 +134,7 @@ func (f *fetch) previousAttempt() (n metadata, have int64) {
 	return n, f.size()
 }
 
+// size returns how much has been downloaded. On error that is 0, and the download begins again.
 func (f *fetch) size() int64 {
 	info, err := os.Stat(f.partPath())
 	if err != nil {

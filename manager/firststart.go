@@ -30,6 +30,7 @@ func (m *manager) firstStartFeature() feature {
 	}
 }
 
+// hasBecomeReady reports whether the member has passed its first start. On error it returns false, and is asked again.
 func (m *manager) hasBecomeReady(ctx context.Context) bool {
 	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
 		return true

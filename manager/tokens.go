@@ -80,6 +80,7 @@ func (m *manager) seedTokens() {
 }
 
 // proposeTokens adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
+// On error of any other kind it tries again.
 func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
 	retry := time.NewTicker(seedRetryInterval)
 	defer retry.Stop()

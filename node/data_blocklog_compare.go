@@ -19,6 +19,7 @@ const maxBlockSize = 4 << 20
 func indexPath(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
 
 // hasUnindexedBlocks reports whether a block log may contain blocks that its header and its index do not account for.
+// On error it returns true, which keeps the log.
 func hasUnindexedBlocks(path string) bool {
 	log, err := os.Open(path)
 	if err != nil {

@@ -69,7 +69,7 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 }
 
 // logIsUnwritten reports whether an interrupted start left an empty blocks.log (fact 81). If the index has entries, the
-// log has lost blocks instead, which must not go unnoticed.
+// log has lost blocks instead, which must not go unnoticed. On error it returns false, which keeps the log.
 func (l Layout) logIsUnwritten() bool {
 	if !nodedirs.IsBlank(l.log()) {
 		return false

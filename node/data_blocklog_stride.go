@@ -69,7 +69,8 @@ func (l Layout) joinFirstBlock() (change string, err error) {
 	return change, truncateLog(log, index, logHead{}, 0, strideHeaderSize)
 }
 
-// hasWholeFirstBlock reports whether the log may contain the end of its first block, which is that block's position.
+// hasWholeFirstBlock reports whether the log may contain the end of its first block, which is that block's position. On
+// error it returns true, so nothing is cut.
 func hasWholeFirstBlock(log *os.File, size int64) bool {
 	blocks := make([]byte, size-strideHeaderSize)
 	if _, err := log.ReadAt(blocks, strideHeaderSize); err != nil {

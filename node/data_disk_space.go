@@ -113,7 +113,8 @@ func (s *Supervisor) StateGuard() uint64 {
 	return mb << 20
 }
 
-// Settings returns all settings that the node was last started with, and separately the command-line ones.
+// Settings returns all settings that the node was last started with, and separately the command-line ones. On error
+// config.ini counts as empty, as before the first start.
 func (s *Supervisor) Settings() (all, args []Setting) {
 	s.mu.Lock()
 	line := nodeargs.Parse(s.lastArgs)

@@ -21,7 +21,7 @@ func IsStateFile(name string) bool {
 }
 
 // closedByLeap reports whether Leap wrote a state and cleared its dirty flag. The file begins with an eight-byte format
-// name (CHAINB01 in Spring), followed by the flag.
+// name (CHAINB01 in Spring), followed by the flag. On error it returns false, so the state does not count as clean.
 func closedByLeap(memory string) bool {
 	f, err := os.Open(memory)
 	if err != nil {

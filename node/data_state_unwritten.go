@@ -33,6 +33,8 @@ func (l Layout) dropUnwrittenState() (dropped bool, err error) {
 	return true, os.Remove(l.stateFile())
 }
 
+// stateIsUnwritten reports whether the state's file was created but never filled. On error it returns false, which
+// keeps the file.
 func (l Layout) stateIsUnwritten() bool {
 	var st unix.Stat_t
 	if unix.Lstat(l.stateFile(), &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Blocks*512 > unwrittenStateSize {

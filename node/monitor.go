@@ -356,7 +356,8 @@ func (m *Monitor) queryMainThread(ctx context.Context, call func(context.Context
 	return err == nil, stuck
 }
 
-// pollSlow requests the pause state and connections; it returns false if a request timed out.
+// pollSlow requests the pause state and connections; it returns false if a request timed out. On error the view keeps
+// what it knew, and the next poll asks again.
 func (m *Monitor) pollSlow(ctx context.Context) bool {
 	var paused bool
 	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) (err error) {

@@ -116,6 +116,7 @@ func pauseOf(reason string) VotePause {
 // VotePause returns the kind of pause that LastNotProducing reports.
 func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 
+// pollVotes requests the finalizers' votes, and reports whether that timed out. On error the voters become unknown.
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	var f Finalizers
 	var err error

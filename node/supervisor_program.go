@@ -51,7 +51,7 @@ func (s *Supervisor) selectProgram(ctx context.Context) error {
 }
 
 // Replaced returns the path of the running node's program if that file has been replaced, as by a package upgrade, and
-// "" otherwise.
+// "" otherwise. On error it returns "", and the next check looks again.
 func (s *Supervisor) Replaced() string {
 	st := s.Status()
 	exe, err := proc.Default.Link(st.PID, "exe")

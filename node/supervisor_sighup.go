@@ -21,7 +21,8 @@ func (s *Supervisor) ReloadIfSafe() bool {
 	return true
 }
 
-// hasSignalHandler reports whether a process is known to handle a signal.
+// hasSignalHandler reports whether a process is known to handle a signal. On error it returns false, since an unhandled
+// signal would kill nodeos.
 func hasSignalHandler(pid int, sig syscall.Signal) bool {
 	caught, err := proc.Default.Catches(pid, sig)
 	return err == nil && caught

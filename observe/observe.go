@@ -108,7 +108,8 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 }
 
-// probe finds out which endpoints the node serves. It returns false if the node does not respond.
+// probe finds out which endpoints the node serves. It returns false if the node does not respond. On error nothing is
+// recorded, so the next poll probes again.
 func (w *Watcher) probe(ctx context.Context) bool {
 	unsupported := map[string]bool{}
 	for _, c := range endpoints {

@@ -116,7 +116,8 @@ func notConnected(err error) bool {
 	return ok && op.Op == "dial" || errors.Is(err, errClosed)
 }
 
-// retryable reports whether a query that failed with err may be sent to another node.
+// retryable reports whether a query that failed with err may be sent to another node. On error from the query's own
+// limits it returns false.
 func (q query) retryable(ctx context.Context, err error) bool {
 	return q.expired(ctx) == nil && (q.read || notConnected(err))
 }

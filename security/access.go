@@ -116,6 +116,8 @@ func ownerOf(info fs.FileInfo) uint32 {
 	return 0
 }
 
+// isMountPoint reports whether a folder is the root of a mount. On error it returns false, so the folder gets no
+// allowance as a volume.
 func isMountPoint(dir string) bool {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, dir, unix.AT_SYMLINK_NOFOLLOW, 0, &s)
@@ -130,7 +132,8 @@ type accounts struct {
 
 // groupHasUntrusted reports whether a group has an untrusted member. A user's private group, typical of files created
 // with umask 002, has no other members. root's group is trusted: it contains administrators and, on some distributions,
-// non-login accounts.
+// non-login accounts. On error it finds no members, as in a container without these files; the group cannot be judged
+// there.
 func (a *accounts) groupHasUntrusted(gid uint32) bool {
 	if gid == 0 {
 		return false

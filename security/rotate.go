@@ -172,7 +172,8 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 	return gone, durable.Write(f.CA, certPEM(m.cas[i].Raw))
 }
 
-// isUnusedCA reports whether this member has made a CA with NewCA, and has not called UseCA since.
+// isUnusedCA reports whether this member has made a CA with NewCA, and has not called UseCA since. On error it returns
+// false, so the CA counts as in use.
 func (f Files) isUnusedCA(c *x509.Certificate) bool {
 	key, err := usertext.Read(f.nextCAKey())
 	if err != nil {

@@ -30,6 +30,7 @@ func resolveFiles(env []string, envFile string) {
 	}
 }
 
+// isFile reports whether a path names a file. On error it returns false, and the value is passed on unchanged.
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.IsDir()

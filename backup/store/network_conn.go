@@ -72,7 +72,8 @@ func (c *yieldingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// full reports whether unacknowledged data fills the window.
+// full reports whether unacknowledged data fills the window. On error it returns false, so the write goes ahead and
+// reports it.
 func (c *yieldingConn) full() (full bool) {
 	if c.room > 0 && !c.up.due() {
 		return false

@@ -133,7 +133,8 @@ func (p *keyTransfer) uses(v Votes) bool {
 	return slices.Contains(p.keys, v.Key) || slices.Contains(p.keys, v.Next)
 }
 
-// proposed reports whether the contract has just activated one of the member's keys, before any policy shows it.
+// proposed reports whether the contract has just activated one of the member's keys, before any policy shows it. On
+// error it returns false: no policy has the key, and a stop must not wait for a node that does not answer.
 func (p *keyTransfer) proposed(ctx context.Context) bool {
 	checker, ok := p.finalizer.(FinalizerChecker)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

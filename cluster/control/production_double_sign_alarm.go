@@ -191,6 +191,7 @@ const unverifiedAlarmInterval = time.Minute
 
 // contradictedByGossip reports whether another member claims to have signed a different block for the slot. A conflict
 // is counted and raises an alarm. The gate closes only if the member confirms its claim over an authenticated stream.
+// On error the claim stays unconfirmed, since gossip alone must not stop production.
 func (c *doubleSignWatcher) contradictedByGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
 	i := slices.IndexFunc(signed, func(g signedBlock) bool { return differs(g.Block, b.block) })
 	if i < 0 {

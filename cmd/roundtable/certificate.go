@@ -99,7 +99,8 @@ func certificateShowCommand() *cobra.Command {
 	})
 }
 
-// hasCAKey reports whether a home has a CA key, other than one that a rotation has left behind.
+// hasCAKey reports whether a home has a CA key, other than one that a rotation has left behind. On error it returns
+// false, since that key could not sign either.
 func hasCAKey(f security.Files) bool {
 	_, err := os.Stat(f.CAKey)
 	return err == nil && f.LastCA() != f.CAKey

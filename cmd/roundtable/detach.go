@@ -188,7 +188,8 @@ func keyFilesIn(home string) (found []string) {
 }
 
 // othersYielded reports whether this member's former cluster has given up production to an outside node. It uses the
-// health endpoint, since a former member has no credentials.
+// health endpoint, since a former member has no credentials. On error it returns false, so the cluster is assumed to
+// sign.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
 		return false
@@ -197,7 +198,8 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 	return err == nil && allYielded(ctx, cfg, r.APIs)
 }
 
-// allYielded reports whether at least one member says that production was given up, and none denies it.
+// allYielded reports whether at least one member says that production was given up, and none denies it. On error a
+// member neither confirms nor denies: a yield is committed, so one member's word proves it.
 func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
 	direct := &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true} // as between members: no proxy
 	race := ask.Race[string, *client.Response]{

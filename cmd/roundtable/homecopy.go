@@ -125,7 +125,8 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 // importRequestTimeout limits a query to a store, or the request for the local manager's status.
 const importRequestTimeout = 10 * time.Second
 
-// keyMayOpenRepository returns false only if the repository is known to be missing or to use a different key.
+// keyMayOpenRepository returns false only if the repository is known to be missing or to use a different key. On error
+// of any other kind it returns true, so the key is kept.
 func keyMayOpenRepository(ctx context.Context, settings config.Repository) bool {
 	ctx, cancel := context.WithTimeout(ctx, importRequestTimeout)
 	defer cancel()

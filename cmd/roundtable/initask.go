@@ -113,6 +113,7 @@ func (v interview) expandHome(path string) string {
 	return filepath.Join(v.getenv("HOME"), rest)
 }
 
+// homeHas reports whether the home has a file. On error it returns false, which costs one more question.
 func (v interview) homeHas(name string) bool {
 	_, err := os.Lstat(filepath.Join(v.home, name))
 	return err == nil

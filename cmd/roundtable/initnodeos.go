@@ -54,7 +54,8 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 	return nil
 }
 
-// nodeAddressInUse returns one of the new node's addresses that is already in use, or "".
+// nodeAddressInUse returns one of the new node's addresses that is already in use, or "". On error of any other kind
+// the address does not count; doctor reports it.
 func nodeAddressInUse(ctx context.Context, o setup.Options) string {
 	for _, address := range []string{
 		cmp.Or(os.Getenv("ROUNDTABLE_NODE_HTTP"), o.HTTP),

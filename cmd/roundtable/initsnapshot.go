@@ -130,7 +130,8 @@ func snapshotObstacle(ctx context.Context, c *config.Config, o wire.Overview, se
 }
 
 // onDifferentChain reports whether a node is on a different chain from a fit member, or is loading a snapshot of a
-// different chain. Without a fit member, the cluster may still adopt this node's chain.
+// different chain. Without a fit member, the cluster may still adopt this node's chain. On error it returns false, and
+// the caller keeps waiting.
 func onDifferentChain(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member) bool {
 	chainKnown := o.ChainID != "" && slices.ContainsFunc(o.Members, func(m wire.Member) bool {
 		return m.ID != self.ID && m.Fit && m.Node == "running"

@@ -108,7 +108,8 @@ func instanceNote(cmd *cobra.Command, m machine, f *exit.Error) string {
 	return ""
 }
 
-// hasDefaultCluster reports whether the environment or a saved context selects a cluster.
+// hasDefaultCluster reports whether the environment or a saved context selects a cluster. On error it returns true, and
+// the command reports the file.
 func hasDefaultCluster(m machine) bool {
 	contexts, err := target.LoadContexts(m.getenv)
 	return err != nil || len(contexts.Contexts) > 0 || m.getenv("ROUNDTABLE_SERVER")+m.getenv("ROUNDTABLE_HOME") != ""

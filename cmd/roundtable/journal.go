@@ -11,7 +11,8 @@ import (
 	"syscall"
 )
 
-// isJournal reports whether w is systemd's journal, whose device and inode are given by JOURNAL_STREAM.
+// isJournal reports whether w is systemd's journal, whose device and inode are given by JOURNAL_STREAM. On error it
+// returns false, and the log is plain text.
 func isJournal(w io.Writer, stream string) bool {
 	f, ok := w.(*os.File)
 	if !ok || stream == "" {

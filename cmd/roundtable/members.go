@@ -143,14 +143,16 @@ role.`,
 	}), shortWaitTimeout))
 }
 
-// inRaftGroup reports whether raft lists an id. An interrupted join or removal leaves it there without a record.
+// inRaftGroup reports whether raft lists an id. An interrupted join or removal leaves it there without a record. On
+// error it returns false, and nothing is removed without the operator's consent.
 func inRaftGroup(ctx context.Context, cl *client.Client, id string) bool {
 	s, _ := cl.Raft(ctx) // --yes skips this check
 	return slices.ContainsFunc(s.Peers, func(p wire.RaftPeer) bool { return p.ID == id })
 }
 
 // wasRemoved reports whether the history has an id's removal. Operators repeat the line
-// "members remove ID && members add ID", for example after the invitation has expired.
+// "members remove ID && members add ID", for example after the invitation has expired. On error it returns false, and
+// the command refuses.
 func wasRemoved(ctx context.Context, cl *client.Client, id string) bool {
 	events, _ := cl.History(ctx, 0) // --yes skips this check
 	return slices.ContainsFunc(events, func(e wire.Event) bool { return e.Kind == "member.removed" && e.Subject == id })

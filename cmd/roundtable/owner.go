@@ -33,13 +33,15 @@ func enterHome(home string) (string, error) {
 }
 
 // ownedByAnotherUser reports whether a home's manager runs as a different user than this process. The manager runs as
-// the home's owner, unless root owns the home and this user can write to it, as with a pod's volume.
+// the home's owner, unless root owns the home and this user can write to it, as with a pod's volume. On error it
+// returns false, and the command reports the missing home.
 func ownedByAnotherUser(home string) bool {
 	owner, ok := ownerOf(home)
 	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
 
-// inHome reports whether a path passes through a home, whose owner could redirect it with a symlink.
+// inHome reports whether a path passes through a home, whose owner could redirect it with a symlink. On error it
+// returns false: there is no home, or the path cannot be opened.
 func inHome(home, path string) bool {
 	dir, err := os.Stat(home)
 	found := false

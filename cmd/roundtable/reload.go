@@ -139,7 +139,8 @@ func pendingChange(ctx context.Context, cl *client.Client) string {
 	}
 }
 
-// strictestCheck returns the strictest health check that a member passes, ignoring role checks.
+// strictestCheck returns the strictest health check that a member passes, ignoring role checks. On error that is
+// "live", so that a manager that hangs can be replaced; the result names the check.
 func strictestCheck(ctx context.Context, cl *client.Client) string {
 	for _, check := range []string{"synced", "ready"} {
 		if ok, _, _ := cl.Health(ctx, check); ok {

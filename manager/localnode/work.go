@@ -98,7 +98,8 @@ func rebuildProgress(e node.Event) string {
 	return ""
 }
 
-// measureSnapshot measures the chain snapshot that nodeos is writing, whoever requested it.
+// measureSnapshot measures the chain snapshot that nodeos is writing, whoever requested it. On error it sees no
+// progress, so no time limit is extended.
 func (m *workMeter) measureSnapshot(dir string) (text string, advanced bool) {
 	before := m.written
 	m.written = 0

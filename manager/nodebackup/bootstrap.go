@@ -47,7 +47,7 @@ func readJSON(path string, v any) error {
 	return nil
 }
 
-// wantsBootstrap implements Runner.WantsBootstrap.
+// wantsBootstrap implements Runner.WantsBootstrap. On error the node is assumed to have data.
 func (s *starter) wantsBootstrap() bool {
 	v, unreadable := s.survey()
 	if v.bootstrap == (config.Bootstrap{}) || s.missingMountReason() != "" {

@@ -141,7 +141,7 @@ func (s *starter) awaitClusterState() {
 
 // stopForRestore keeps the node stopped when a restore was chosen over a local rebuild, which remains the fallback if
 // the restore fails or never starts. If no local rebuild is possible, it returns false; the node then fails and
-// requests the restore.
+// requests the restore. On error from the stop, which is only that it did not wait, the request still stands.
 func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup
 	f.Backup = startplan.Backup{}

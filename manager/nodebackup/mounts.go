@@ -81,7 +81,8 @@ func (s *starter) missingMountReason() string {
 	return ""
 }
 
-// isUnmounted reports whether a folder is empty and its mount point is now an ancestor of the recorded one.
+// isUnmounted reports whether a folder is empty and its mount point is now an ancestor of the recorded one. On error
+// the folder counts as empty, which holds the node back if the mount has changed.
 func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a symlink was changed

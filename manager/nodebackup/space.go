@@ -228,7 +228,8 @@ func (d diskSpace) available(dir string) (int64, error) {
 }
 
 // unknownThreshold reports whether the operator has set nodeos' free-space threshold, but there is no config.ini to
-// read it from, because the node was never started.
+// read it from, because the node was never started. On error the template counts as not setting it, and the node's
+// start reports the file.
 func (d diskSpace) unknownThreshold() bool {
 	c := d.paths.Config().Node
 	if nodedata.Exists(filepath.Join(c.ConfigDir, "config.ini")) {

@@ -112,6 +112,7 @@ func (d diskSpace) reportedSize() int64 {
 	return int64(min(view.DB.Used, maxBytes))
 }
 
+// rememberedSize returns the state's size as last recorded. On error it is 0, which means unknown.
 func (d diskSpace) rememberedSize() (bytes int64) {
 	if readJSON(d.paths.Journal(stateSizeFile), &bytes) != nil || bytes < 0 || bytes > maxBytes {
 		return 0

@@ -110,7 +110,7 @@ func customPlugin(trial attach.Rehearsal) string {
 }
 
 // currentProgramPasses reports whether the current version passes the dry run, which shows that the dry run itself is
-// not to blame.
+// not to blame. On error it returns false, so the new version is not blamed.
 func (u *Updater) currentProgramPasses(ctx context.Context, trial attach.Rehearsal) bool {
 	current, err := u.Chosen()
 	if err != nil || current.Path == trial.Program.Path {

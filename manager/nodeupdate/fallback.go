@@ -86,7 +86,7 @@ func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 
 // previousOverlayConfig returns the adopted configuration with the previous overlay, if the node picked up a new
 // overlay while it was down and has never started with it; otherwise "". The new overlay is then left to a rollout.
-// Each such configuration is tried once.
+// Each such configuration is tried once. On error it returns "", and nothing is switched.
 func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -70,7 +70,7 @@ func (u *Updater) rescueGeneratedKey() {
 }
 
 // ownTemplate returns the template's path if it is a plain file in the home. Any other template may be shared with
-// other hosts.
+// other hosts. On error it counts as shared, so it is not edited.
 func (u *Updater) ownTemplate() (string, bool) {
 	file, _ := u.Config().Template()
 	info, err := os.Lstat(file)

@@ -161,6 +161,8 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 
 func slotTime(s chain.Slot) string { return time.UnixMilli(s.UnixMilli()).UTC().Format(time.RFC3339) }
 
+// exists reports whether a file is there. On error it returns false, which only changes a message or makes more keys
+// get checked.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil

@@ -31,7 +31,8 @@ func stdoutOf(pid int) stdout {
 	return stdout{target: target, packets: err == nil && flags&unix.O_DIRECT != 0, failure: err}
 }
 
-// pipeName returns a pipe's name in /proc, or "".
+// pipeName returns a pipe's name in /proc, or "". On error no requester's stdout matches it, so one that can be
+// inspected is refused.
 func pipeName(fd int) string {
 	var st unix.Stat_t
 	if unix.Fstat(fd, &st) != nil {

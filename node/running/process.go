@@ -75,7 +75,8 @@ func (p Proc) forkOrigin(pid int) int {
 	return pid
 }
 
-// isCompiler reports whether a process belongs to the EOS VM OC compiler. These can briefly outlive their node.
+// isCompiler reports whether a process belongs to the EOS VM OC compiler. These can briefly outlive their node. On
+// error it returns false, so the process counts as a node.
 func (p Proc) isCompiler(pid int) bool {
 	s, _ := p.fs().Stat(pid)
 	return slices.Contains([]string{"oc-monitor", "oc-trampoline", "oc-compile"}, s.Name)

@@ -73,7 +73,8 @@ func (p Proc) chainFiles(pid int) (files []string) {
 	return files
 }
 
-// isManaged reports whether a process is the manager that has locked a data directory, or one of its children.
+// isManaged reports whether a process is the manager that has locked a data directory, or one of its children. On error
+// it returns false, so the process counts as an outside node.
 func (p Proc) isManaged(pid int, dataDir string) bool {
 	if dataDir == "" || pid <= 0 {
 		return false
@@ -94,7 +95,8 @@ func (p Proc) isManaged(pid int, dataDir string) bool {
 	return is(lock.Child, pid) || is(lock.Manager, pid) || is(lock.Manager, p.Parent(pid))
 }
 
-// sameFolder reports whether two paths refer to the same folder, including through links and bind mounts.
+// sameFolder reports whether two paths refer to the same folder, including through links and bind mounts. On error only
+// the names are compared.
 func sameFolder(a, b string) bool {
 	if a == "" || b == "" {
 		return false

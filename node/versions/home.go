@@ -225,7 +225,8 @@ func (h *Home) danglingError(tag string) error {
 	return problem(ErrCurrent, h.relinkHint(), "%s points to %s, which does not exist", h.link(), h.folder(tag))
 }
 
-// sameFolder compares folders with all links in their paths resolved.
+// sameFolder compares folders with all links in their paths resolved. On error it returns false, and a link to that
+// folder is reported as broken.
 func sameFolder(a, b string) bool {
 	if a == b {
 		return true

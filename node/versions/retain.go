@@ -48,7 +48,8 @@ func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) 
 	return removed, err
 }
 
-// downloadedAt returns when a version was downloaded. ok is false if an operator installed it, or may have.
+// downloadedAt returns when a version was downloaded. ok is false if an operator installed it, or may have. On error it
+// is false, so the version is kept.
 func downloadedAt(v Version) (at time.Time, ok bool) {
 	if _, err := os.Readlink(v.Dir); err == nil {
 		return time.Time{}, false // a symlink made by Link

@@ -176,7 +176,7 @@ func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 }
 
 // refreshSnapshot renews a standby's snapshot for a hard fork, and reports whether none is due any more. On failure,
-// the snapshot from staging remains.
+// the snapshot from staging remains. On error one stays due.
 func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) bool {
 	tag := j.roll.Upgrade.Tag
 	if c.snapshotReason(ctx, j, tag) == "" {

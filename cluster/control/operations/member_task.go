@@ -180,7 +180,8 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 	return t, s, nil
 }
 
-// upToDate reports whether everything committed before the call is applied here.
+// upToDate reports whether everything committed before the call is applied here. On error it returns false, so that
+// nobody relies on a state that may be stale.
 func (m *Coordinator) upToDate(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

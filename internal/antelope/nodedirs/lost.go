@@ -20,6 +20,8 @@ func (s Stores) WithData() []string {
 	return options
 }
 
+// hasData reports whether a store is seen to have data. On error it returns false, so an unreadable folder never passes
+// for one that has the data.
 func (s Stores) hasData(kind storeKind) bool {
 	if s[kind.option] == "" {
 		return false
@@ -61,6 +63,8 @@ func (s Stores) changedOption(next Stores, option string) string {
 	return option
 }
 
+// isEmptyFolder reports whether a folder is seen to be empty. On error it returns false, so its data still counts as
+// lost.
 func isEmptyFolder(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" })

@@ -20,7 +20,8 @@ func DropBadIndexes(dir string) (dropped []string, err error) {
 	return dropped, err
 }
 
-// lastPosition returns where the last entry of a log begins; false if the log does not end with a complete one.
+// lastPosition returns where the last entry of a log begins; false if the log does not end with a complete one. On
+// error it returns false too, so the index is kept.
 func lastPosition(path string) (uint64, bool) {
 	log, err := openLog(path)
 	if err != nil {
@@ -37,6 +38,7 @@ func lastPosition(path string) (uint64, bool) {
 	return wordAt(log.File, end-8)
 }
 
+// lastWord returns a file's last eight bytes. On error it returns false, so the index is kept.
 func lastWord(path string) (uint64, bool) {
 	f, err := openLog(path)
 	if err != nil {

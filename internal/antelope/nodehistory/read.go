@@ -112,7 +112,8 @@ func (n Node) FirstBlock() (first uint32) {
 var errNoBlocks = errors.New("the log has no blocks")
 
 // mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or might. A log that started
-// from a snapshot need not be preserved, since any other snapshot would give the node an equivalent log.
+// from a snapshot need not be preserved, since any other snapshot would give the node an equivalent log. On error it
+// returns true, which preserves the log.
 func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:

@@ -33,6 +33,8 @@ func Find(childPID int) int {
 	return 0
 }
 
+// isNodeos reports whether a process has a state database open for writing. On error it returns false, and signals go
+// to the child instead.
 func isNodeos(pid int) bool {
 	files, err := proc.Default.Files(pid)
 	if errors.Is(err, fs.ErrPermission) { // happens if nodeos has file capabilities
@@ -53,7 +55,8 @@ type Bypass struct {
 }
 
 // Signal signals a nodeos that is a descendant of the child, and reports whether it did. If not, the caller should
-// signal the child, which is either nodeos itself, or a wrapper that has not started nodeos yet or has outlived it.
+// signal the child, which is either nodeos itself, or a wrapper that has not started nodeos yet or has outlived it. On
+// error it returns false, so the signal still reaches the child.
 func (b *Bypass) Signal(childPID int, sig syscall.Signal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -49,7 +49,8 @@ func Block(path string) (num uint32, id string) {
 // NeedsSpring reports whether a chain snapshot is known to have a version that Leap cannot read (fact 67).
 func NeedsSpring(path string) bool { return Version(path) >= firstSpringVersion }
 
-// HoldsSpring is like NeedsSpring, for a file that may be compressed or archived. It reads only the beginning.
+// HoldsSpring is like NeedsSpring, for a file that may be compressed or archived. It reads only the beginning. On error
+// it returns false, and nodeos judges the file.
 func HoldsSpring(path string) (spring bool) {
 	const maxSearchBytes = 4 << 20 // bytes of the file
 	f, err := os.Open(path)

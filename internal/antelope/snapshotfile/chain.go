@@ -13,7 +13,7 @@ const (
 )
 
 // OfOtherChain reports whether a chain snapshot is known to belong to a different chain. It returns false if that
-// cannot be determined, or if chainID is "".
+// cannot be determined, or if chainID is "". On error, therefore, no data is given up as another chain's.
 func OfOtherChain(path, chainID string) bool {
 	f, err := os.Open(path)
 	if err != nil {

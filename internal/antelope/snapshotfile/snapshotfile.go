@@ -174,7 +174,8 @@ func Regular(h *tar.Header) bool {
 	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
 }
 
-// Readable reports whether nodeos can read a chain snapshot without unpacking.
+// Readable reports whether nodeos can read a chain snapshot without unpacking. On error it returns false, since nodeos
+// could not open the file either.
 func Readable(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {

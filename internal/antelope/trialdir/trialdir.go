@@ -68,6 +68,8 @@ func Note(dir string) string {
 	return "; " + filepath.Dir(dir) + " is mounted noexec, which EOS VM OC cannot use: set TMPDIR to another folder"
 }
 
+// noexec reports whether a folder is known to forbid execution. On error it returns false, and the trial shows whether
+// it does.
 func noexec(dir string) bool {
 	var fs unix.Statfs_t
 	return fsutil.Statfs(dir, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0

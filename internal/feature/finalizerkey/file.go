@@ -45,7 +45,8 @@ func (p Public) save(home string) error {
 	return durable.Write(filepath.Join(home, publicFile), text)
 }
 
-// Exists reports whether a home contains File. If that cannot be determined, it returns true.
+// Exists reports whether a home contains File. If that cannot be determined, it returns true. On error, therefore, no
+// key is replaced.
 func Exists(home string) bool {
 	_, err := os.Lstat(filepath.Join(home, File))
 	return !errors.Is(err, fs.ErrNotExist)

@@ -34,7 +34,8 @@ const (
 	FetchingMessage = "fetching the node's initial data" // marks a new attempt; earlier defects no longer apply
 )
 
-// Pending reports whether a home is known never to have been ready.
+// Pending reports whether a home is known never to have been ready. On error it returns false, so the home is protected
+// like one that is in use.
 func Pending(home string) bool {
 	_, err := os.Stat(filepath.Join(home, MarkFile))
 	return err == nil

@@ -92,7 +92,8 @@ func Flag(home string) string {
 	return ""
 }
 
-// InUse reports whether a folder is a manager's home. If the folder cannot be inspected, it returns true.
+// InUse reports whether a folder is a manager's home. If the folder cannot be inspected, it returns true. On error,
+// therefore, nobody takes the folder for a free one.
 func InUse(home string) bool {
 	_, err := os.Stat(filepath.Join(home, "config.toml"))
 	return !errors.Is(err, fs.ErrNotExist)

@@ -20,7 +20,7 @@ func CheckPrivate(path string, info fs.FileInfo) error {
 }
 
 // Mounted reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount controls
-// access to such a file, whose mode cannot be changed.
+// access to such a file, whose mode cannot be changed. On error it returns false, so the file's mode is checked.
 func Mounted(path string) bool {
 	readOnly, err := fsutil.ReadOnly(path)
 	return err == nil && readOnly && !InService()

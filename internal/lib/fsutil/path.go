@@ -29,7 +29,8 @@ func Under(dir, path string) string {
 	return found
 }
 
-// IsLink reports whether a path is known to be a symbolic link, whether or not its target exists.
+// IsLink reports whether a path is known to be a symbolic link, whether or not its target exists. On error it returns
+// false; whoever then uses the path gets the same error.
 func IsLink(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && info.Mode()&fs.ModeSymlink != 0

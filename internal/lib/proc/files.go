@@ -37,7 +37,7 @@ func (f FS) Files(pid int) ([]File, error) {
 }
 
 // MayWrite reports whether a descriptor may be open for writing. It is false only if the descriptor is known to be
-// read-only or closed.
+// read-only or closed. On error of any other kind it returns true.
 func (f FS) MayWrite(pid, fd int) bool {
 	flags, err := f.OpenFlags(pid, fd)
 	if err != nil {

@@ -113,6 +113,7 @@ func (f FS) classify(pid int, err error) error {
 	return fmt.Errorf("pid %d: %w: %w", pid, ErrGone, err)
 }
 
+// mounted reports whether /proc is there. On error it returns false, so that no process counts as gone.
 func (f FS) mounted() bool {
 	probe := string(f)
 	if f == Default { // the empty mount point exists in a chroot too
@@ -122,6 +123,8 @@ func (f FS) mounted() bool {
 	return err == nil
 }
 
+// missing reports whether a path is known to be gone. On error of any other kind it returns false, so the caller
+// returns its error.
 func missing(path string) bool {
 	_, err := os.Lstat(path)
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)

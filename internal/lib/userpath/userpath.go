@@ -75,6 +75,8 @@ func Program(base, path string) Found {
 	return InFileOrHere(base, path, isProgram)
 }
 
+// isProgram reports whether a path is an executable file. On error it returns false, since that file could not be run
+// either.
 func isProgram(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
@@ -118,6 +120,8 @@ func below(dir, path string) (string, bool) {
 	return name, err == nil && filepath.IsLocal(name)
 }
 
+// exists reports whether there is anything at a path. On error it returns false, since that file could not be opened
+// either.
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil

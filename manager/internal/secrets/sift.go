@@ -76,6 +76,7 @@ func hasPublicForm(value string) bool {
 	return value == "" || chainname.Valid(value) || numberOrHost.MatchString(value)
 }
 
+// isLocalPath reports whether a value names a file on this host. On error it returns false, so the value stays hidden.
 func isLocalPath(value string) bool {
 	if !filepath.IsAbs(value) {
 		return false

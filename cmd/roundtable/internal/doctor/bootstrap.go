@@ -41,7 +41,8 @@ func explainSourceProblem(setup node.Setup, origin nodebackup.Origin, problem er
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
-// replacesData reports whether the node has data, and its origin is a new source in [bootstrap].
+// replacesData reports whether the node has data, and its origin is a new source in [bootstrap]. On error it returns
+// false, since the manager replaces no data that it cannot read.
 func replacesData(c *config.Config, setup node.Setup, origin nodebackup.Origin) bool {
 	newFile := origin.File != "" && origin.File == c.Bootstrap.Snapshot && !origin.Own
 	if !newFile && !origin.Unseen {
@@ -143,7 +144,8 @@ func UncheckedBootstrap(c *config.Config) string {
 }
 
 // dataMayBeElsewhere reports whether the node may only seem to have no data, because an error in nodeos'
-// configuration hides its folders.
+// configuration hides its folders. On error from the data folder it returns false, so the source is reported as
+// unchecked.
 func dataMayBeElsewhere(c *config.Config, setup node.Setup) bool {
 	if setup.DataDir == "" {
 		return false

@@ -145,7 +145,8 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	}
 }
 
-// checkProgram reports whether nodeos can run on this host.
+// checkProgram reports whether nodeos can run on this host. On error it reports a failure or an unknown result on l,
+// never a pass.
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.nodePreview.Program
 	name := p.Path

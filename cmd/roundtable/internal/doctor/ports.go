@@ -73,6 +73,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	}
 }
 
+// checkFree reports whether a listener's address can be bound. On error it reports the cause on l.
 func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	var network net.ListenConfig
 	tcp, err := network.Listen(ctx, "tcp", p.Address)
@@ -102,7 +103,8 @@ func portInUseFix(p neighbor.Listener) string {
 	return "stop it, or choose another port; to find the program: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
-// checkOpen tests an address by connecting, since binding could steal the port from a restarting node.
+// checkOpen tests an address by connecting, since binding could steal the port from a restarting node. On error it
+// reports the cause on l.
 func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool {
 	self, _ := e.self()
 	// Do not probe the p2p port: nodeos logs probes as errors, and exits if it cannot bind the port.

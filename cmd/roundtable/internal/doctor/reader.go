@@ -48,7 +48,8 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 	}
 }
 
-// willBeCreated reports whether a store is a missing folder that opening it would create.
+// willBeCreated reports whether a store is a missing folder that opening it would create. On error it returns false, so
+// the store is tested.
 func willBeCreated(address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "file" {

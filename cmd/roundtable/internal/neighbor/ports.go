@@ -78,6 +78,7 @@ func shifted(address string, offset int) string {
 	return net.JoinHostPort(host, strconv.Itoa(number+offset))
 }
 
+// isFree reports whether a new member can listen on an address. On error it returns false, and other ports are tried.
 func isFree(ctx context.Context, neighbors []Neighbor, address string) bool {
 	for _, n := range neighbors {
 		if _, taken := n.listensOn(address); taken {

@@ -95,7 +95,7 @@ func isSameMember(opts Options, old *config.Config) bool {
 }
 
 // isSameInvitation reports whether the home was begun with the same invitation, or likewise with none. Earlier releases
-// did not record that.
+// did not record that. On error it returns false for an invitation, so the home is not reused for it.
 func isSameInvitation(opts Options) bool {
 	recorded, err := os.ReadFile(filepath.Join(opts.Home, invitationFile))
 	return errors.Is(err, fs.ErrNotExist) || slices.Equal(recorded, invitationChecksum(opts))
@@ -172,7 +172,8 @@ func ChangedFlag(host Host, opts Options, given func(flag string) bool) (string,
 	return "", nil
 }
 
-// hasKeysOf reports whether the home has every key of a file. A file that is gone by now adds none.
+// hasKeysOf reports whether the home has every key of a file. A file that is gone by now adds none. On error from the
+// home's file it returns false.
 func hasKeysOf(home, file string) bool {
 	publicKeys := func(file string) (all []string) {
 		text, _ := textlimit.ReadFile(file)

@@ -302,7 +302,8 @@ func CheckUnused(home string) error {
 	return nil
 }
 
-// IsComplete reports whether a home is finished. Its config.toml is written last.
+// IsComplete reports whether a home is finished. Its config.toml is written last. On error it returns false: the home
+// is then inaccessible, and the command's writes fail too.
 func IsComplete(home string) bool {
 	_, err := os.Stat(filepath.Join(home, "config.toml"))
 	return err == nil

@@ -78,6 +78,8 @@ func (l lateCorrection) optionsChangedError(reason string) error {
 			"; for another cluster, stop the service, move the home's contents aside, and run this command again")
 }
 
+// changesOnlyAddresses reports whether all other options are as before. On error it returns false, and the correction
+// is refused.
 func (l lateCorrection) changesOnlyAddresses(old *config.Config) bool {
 	before := l.opts
 	for _, a := range before.Addresses(old) {

@@ -120,7 +120,8 @@ func (p *Plan) addFile(f file) error {
 }
 
 // definesAJob reports whether a file is in the jobs folder and is not a key. Replacing such a file may change a job for
-// the whole cluster, and any payments that the job makes cannot be undone.
+// the whole cluster, and any payments that the job makes cannot be undone. On error the file counts as a job's, and
+// gets that protection.
 func (p *Plan) definesAJob(path string) bool {
 	_, inFolder := userpath.Inside(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
@@ -176,6 +177,8 @@ func checkNoLinks(home, name string) error {
 	return nil
 }
 
+// hasContent reports whether a path has a file's content. On error it returns false, so the file is replaced, and the
+// old one kept.
 func hasContent(path string, f file) bool {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Size() != int64(len(f.Content)) {

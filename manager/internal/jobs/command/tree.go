@@ -19,7 +19,8 @@ type tree struct {
 	status  unix.WaitStatus
 }
 
-// reap reaps the children that have exited, and reports whether any remain.
+// reap reaps the children that have exited, and reports whether any remain. On error, which can only be ECHILD, none
+// remain.
 func (t *tree) reap() (left bool) {
 	for {
 		var status unix.WaitStatus

@@ -148,7 +148,8 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 	return &Error{File: name, Cause: cause, Hint: fix}
 }
 
-// privateGroup reports whether gid is the user's private group. Such users commonly have umask 002.
+// privateGroup reports whether gid is the user's private group. Such users commonly have umask 002. On error it returns
+// false, so the group is not trusted.
 func privateGroup(uid, gid uint32) bool {
 	owner, err := user.LookupId(strconv.FormatUint(uint64(uid), 10))
 	if err != nil || uid == 0 || owner.Gid != strconv.FormatUint(uint64(gid), 10) {

@@ -96,7 +96,7 @@ func Fingerprint(dirs ...string) string {
 	return b.String()
 }
 
-// Subfolders lists the subfolders of a folder.
+// Subfolders lists the subfolders of a folder. On error it lists fewer, so fewer are deleted.
 func Subfolders(dir string) (list []string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

@@ -95,6 +95,7 @@ func (p Paths) SnapshotChain() string {
 }
 
 // LocalSnapshots returns the local chain snapshots, newest first. Those of blocks that the node has given up come last.
+// On error there are none, so none is deleted or relied on.
 func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	layout := p.Layout()
 	layout.Snapshots = p.LocalFolder()
@@ -135,7 +136,7 @@ func lacksBlock(l node.Layout, c node.Contents, f node.SnapshotFile) bool {
 func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
 
 // mayBeRunning reports whether the home's "current" link points to the given version. If the link is unreadable, any
-// version may be running.
+// version may be running. On error, therefore, its snapshots are kept.
 func (p Paths) mayBeRunning(tag string) bool {
 	target, err := os.Readlink(filepath.Join(p.Config().Manager.Home, "current"))
 	return err != nil || filepath.Base(target) == tag

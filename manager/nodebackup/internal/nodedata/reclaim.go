@@ -96,6 +96,7 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 	return size, err
 }
 
+// modTime returns when a file was written. On error it returns the zero time, and a folder of that age is kept.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -36,6 +36,7 @@ func (p Paths) blockLimit() (int64, bool) {
 const indexEntrySize = 8
 
 // isShortLog reports whether a set-aside block log, including its strides (segments), is within the node's block limit.
+// On error it returns false, so the log must pass the stricter test before it is deleted.
 func (m *Mover) isShortLog(dir string) bool {
 	limit, limited := m.paths.blockLimit()
 	entries, err := os.ReadDir(dir)
@@ -65,7 +66,8 @@ func blocksIn(dir string) (node.Contents, error) {
 	return layout.Holds()
 }
 
-// nodeIsPastLog reports whether the node's block log has reached the end of a set-aside one.
+// nodeIsPastLog reports whether the node's block log has reached the end of a set-aside one. On error it returns false,
+// which keeps the log.
 func (m *Mover) nodeIsPastLog(dir string) bool {
 	previous, err := blocksIn(dir)
 	if err != nil {

@@ -134,7 +134,8 @@ func (s *Swap) markFixed(name, dir string) {
 	s.Fixed[name] = dir
 }
 
-// isMountOrLink reports whether a path is a mount point or a symlink to a folder.
+// isMountOrLink reports whether a path is a mount point or a symlink to a folder. On error it returns false; the
+// attempt to rename the path then reports it.
 func isMountOrLink(path string) bool {
 	info, err := os.Lstat(path)
 	if err != nil {

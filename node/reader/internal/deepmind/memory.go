@@ -8,7 +8,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// hasMemory reports whether this process can allocate size more bytes. Go cannot recover from a failed allocation.
+// hasMemory reports whether this process can allocate size more bytes. Go cannot recover from a failed allocation. On
+// error from /proc, the trial allocation decides alone.
 func hasMemory(size int) bool {
 	if free, err := proc.FreeMemory(os.DirFS("/")); err == nil && free.Available+free.Swap < int64(size) {
 		return false

@@ -117,7 +117,8 @@ func (f *Follower) Run(ctx context.Context) {
 	}
 }
 
-// isSameFile reports whether a file has been neither removed nor replaced.
+// isSameFile reports whether a file has been neither removed nor replaced. On error it returns false, so the reader
+// tries again.
 func isSameFile(path string, before os.FileInfo) bool {
 	now, err := os.Stat(path)
 	return err == nil && os.SameFile(before, now)
