@@ -45,7 +45,7 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
 	}
-	use, err := s.checkJoin(body)
+	use, commands, err := s.checkJoin(body)
 	if err != nil {
 		return Response{}, err
 	}
@@ -62,9 +62,13 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	}
 	state, err := r.changeIdempotent(nil, func(ctx context.Context) error {
 		ctx = cluster.WithActor(ctx, "invite:"+use.ID)
-		for _, c := range s.joinCommands(use) {
-			// No idempotency key: a second request with this invite must fail, as it may come from another machine.
-			if _, err := s.cfg.Control.Change(ctx, c, ""); err != nil {
+		for _, c := range commands {
+			// Not the client's idempotency key: a second request with this invite may come from another machine.
+			key := ""
+			if _, ok := c.(fsm.UseInvite); ok {
+				key = joinKey(use, body.CSR)
+			}
+			if _, err := s.cfg.Control.Change(ctx, c, key); err != nil {
 				return err
 			}
 		}
@@ -88,29 +92,33 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 
 // checkJoin refuses, without proposing anything, a request that the state machine or the CA would refuse, so that
 // unauthenticated clients cannot fill the raft log. The invite is checked first, because verifying the CSR's signature
-// costs more.
-func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
+// costs more. It returns the commands that are still needed.
+func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, []fsm.Command, error) {
 	use := fsm.UseInvite{Member: body.ID, Hash: security.HashToken(body.Invite)}
 	var err error
 	switch use.ID, err = security.ParseInvite(body.Invite); {
 	case s.cfg.Authority == nil:
-		return use, errNoTLS
+		return use, nil, errNoTLS
 	case err != nil:
-		return use, badInput("use the invite in the join string from roundtable members add", `"invite" is malformed`)
+		return use, nil, badInput("use the invite in the join string from roundtable members add", `"invite" is malformed`)
 	}
 	if err := checkID("id", body.ID); err != nil {
-		return use, err
+		return use, nil, err
 	}
 	state := s.state()
-	for _, c := range s.joinCommands(use) {
+	commands := s.joinCommands(use)
+	if isRepeatedJoin(state, use, body.CSR, s.cfg.Now()) {
+		commands = commands[1:] // the invite is used, but the rest may have been interrupted
+	}
+	for _, c := range commands {
 		entry := fsm.Entry{Index: state.Index + 1, At: s.cfg.Now().UnixMilli(), By: s.cfg.Self, Command: c}
 		next, result := state.Apply(entry)
 		if result.Err != nil {
-			return use, s.rejectInvite(use, result.Err)
+			return use, nil, s.rejectInvite(use, result.Err)
 		}
 		state = next
 	}
-	return use, s.checkCSR(body.ID, body.CSR)
+	return use, commands, s.checkCSR(body.ID, body.CSR)
 }
 
 // joinCommands returns the commands that admit a member. If the invite was created with an API token, the member is

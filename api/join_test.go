@@ -154,6 +154,32 @@ func csr(t *testing.T, member string, hosts ...string) (key, request []byte) {
 	return key, request
 }
 
+// A host that lost its power before it had saved the response asks again, with the key that it had saved before.
+func TestTheSameHostMayRepeatItsJoin(t *testing.T) {
+	e := newTLSCluster(t)
+	text, _ := e.invite(t, "d", time.Hour)
+	key, _ := csr(t, "d")
+	otherKey, _ := csr(t, "d")
+	join := func(key []byte) *wire.Error {
+		request, err := security.RequestFor(key, "d", []string{"d.example"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return e.post(t, "a", "/cluster/join", nil, wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}, &wire.Joined{})
+	}
+	for i := range 3 {
+		if err := join(key); err != nil {
+			t.Fatalf("request %d: %+v", i+1, err)
+		}
+	}
+	if alarms := e.keys["a"].raised(); len(alarms) > 0 {
+		t.Errorf("got the alarms %q, want none", alarms)
+	}
+	if err := join(otherKey); err == nil || err.Code != "invite.used" {
+		t.Errorf("another host: got %+v, want invite.used", err)
+	}
+}
+
 func TestJoin(t *testing.T) {
 	e := newTLSCluster(t)
 	text, id := e.invite(t, "d", time.Hour)
