@@ -34,7 +34,8 @@ func (d Dirs) Unwritten() (paths []string) {
 }
 
 // IsBlank reports whether path is a regular file that is empty or has only zeros. Depending on the file system, a power
-// loss leaves either. A file that cannot be read may have content, so it is not blank.
+// loss leaves either. A file that cannot be read may have content, so it is not blank. On error, therefore, the file is
+// kept.
 func IsBlank(path string) bool {
 	info, err := os.Lstat(path)
 	if err != nil || !info.Mode().IsRegular() {
