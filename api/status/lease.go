@@ -21,6 +21,9 @@ const (
 // lost. It is for reporting only; signing never depends on it.
 func (s *Snapshot) Held() bool {
 	l := s.State.Lease
+	if s.leaseIsInTheFuture() {
+		return false
+	}
 	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
 }
 
@@ -87,6 +90,8 @@ func (s *Snapshot) leaseReason() string {
 	stale := s.LeaseCause == control.LeaseHeld && !s.Held() // a new leader has not decided yet
 	elsewhere := control.Elsewhere(s.State, s.Peers, s.slot())
 	switch {
+	case s.leaseIsInTheFuture():
+		return s.futureLeaseReason()
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.failoverText()
 	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale():

@@ -25,6 +25,8 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 		// The cluster may have taken over production since then.
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
+	case s.leaseIsInTheFuture():
+		s.addFutureLease(alerts)
 	case !s.Held():
 		s.addNoHolder(alerts)
 	}
