@@ -40,7 +40,7 @@ type Options struct {
 	LogLevel   string        // the managers' log level; default info
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
-	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
+	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out disk faults
 	Producers  int           // producer accounts, default 1; one is ours, and an extra node signs for the rest
 	Savanna    bool          // instant finality; always on for a real Spring with several producers or Wire
 	Outside    bool          // a script-run non-member node produces for our account; needs Secure and Producers > 1

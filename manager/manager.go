@@ -72,12 +72,12 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	}
 	var sandboxClock *clock.Clock // nil means the system clock
 	if path := os.Getenv(EnvClock); path != "" {
-		if !c.Sandbox {
-			o.Log.Warn("the clock is shifted for a test", "variable", EnvClock)
-		}
 		if sandboxClock, err = clock.Open(path); err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
+	}
+	if shift := sandboxClock.Shift(); shift != 0 && !c.Sandbox {
+		o.Log.Warn("the clock is shifted for a test", "variable", EnvClock, "by", shift)
 	}
 	if o.Now == nil {
 		o.Now = sandboxClock.Now
