@@ -29,7 +29,7 @@ func Create(path string, data []byte) error {
 // write fills a temporary file in the target's folder, then calls place to move it.
 func write(path string, data []byte, place func(temporary, path string) error) (err error) {
 	dir := filepath.Dir(path)
-	if err := makeAll(dir); err != nil {
+	if err := makeAllSynced(dir); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // 0600
@@ -61,6 +61,13 @@ func write(path string, data []byte, place func(temporary, path string) error) (
 // MkdirAll durably creates a folder and its missing parents, accessible only to the owner. When run as root, it returns
 // ErrForeign inside another user's folder.
 func MkdirAll(dir string) error {
+	if err := makeAllSynced(dir); err != nil {
+		return fmt.Errorf("make %s: %w", dir, err)
+	}
+	return nil
+}
+
+func makeAllSynced(dir string) error {
 	missing := dir
 	for { // find the nearest existing ancestor; its parents need no sync
 		if _, err := os.Lstat(missing); err == nil || missing == filepath.Dir(missing) {
@@ -69,12 +76,12 @@ func MkdirAll(dir string) error {
 		missing = filepath.Dir(missing)
 	}
 	if err := makeAll(dir); err != nil {
-		return fmt.Errorf("make %s: %w", dir, err)
+		return err
 	}
 	for at := filepath.Clean(dir); at != filepath.Clean(missing); {
 		at = filepath.Dir(at)
 		if err := Sync(at); err != nil {
-			return fmt.Errorf("make %s: %w", dir, err)
+			return err
 		}
 	}
 	return nil
@@ -90,7 +97,15 @@ func makeAll(dir string) error {
 	return checkOwnership(dir) // another user may have created it first, as in /tmp
 }
 
-// Sync makes the creations, renames and removals in a folder durable.
+// Remove deletes a file, so that it does not come back after a crash. It fails as os.Remove does.
+func Remove(path string) error {
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	return Sync(filepath.Dir(path))
+}
+
+// Sync makes the creations, renames and removals in a folder durable, or else a file's content, mode and owner.
 func Sync(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -32,6 +32,16 @@ func TestCreateReplacesNothing(t *testing.T) {
 	holds(t, path, "one")
 }
 
+func TestRemove(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	if err := errors.Join(Write(path, nil), Remove(path)); err != nil {
+		t.Fatal(err)
+	}
+	if err := Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("removing it again: got %v, want fs.ErrNotExist", err)
+	}
+}
+
 func TestMkdirAll(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	for range 2 {
