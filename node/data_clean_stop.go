@@ -3,8 +3,12 @@ package node
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/logkey"
 )
 
 // ErrNotClean means that the node did not shut down cleanly, so a copy of its data would not start.
@@ -44,6 +48,24 @@ func (s *Supervisor) StoppedCleanly() error {
 			ErrNotClean)
 	}
 	return nil
+}
+
+// syncStoppedData makes a clean stop survive a power loss. nodeos syncs only its state, which it cannot load without the
+// other files that it wrote last (fact 18).
+func (s *Supervisor) syncStoppedData() {
+	dirs, _ := nodedirs.Load(s.cfg.ConfigDir, s.cfg.DataDir, s.program.Args) // as in LayoutOf
+	l := layoutOf(dirs)
+	_, blocksErr := l.SyncBlocks(0)
+	paths := []string{l.chainHead(), l.forkDB(), filepath.Dir(l.forkDB()), l.State}
+	history, listErr := list(dirs.StateHistory)
+	for _, name := range history {
+		if strings.HasSuffix(name, "_history.log") || strings.HasSuffix(name, "_history.index") {
+			paths = append(paths, filepath.Join(dirs.StateHistory, name))
+		}
+	}
+	if err := errors.Join(blocksErr, listErr, syncExisting(paths...)); err != nil {
+		s.log.Warn("cannot sync the stopped node's data: a power loss may force a rebuild", logkey.Err, err)
+	}
 }
 
 // checkUnused returns ErrInUse if another process is using the chain's files.

@@ -102,6 +102,9 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		s.cfg.Ended()
 	}
 	code, signal := decodeShellExit(c.Exit())
+	if asked && code == 0 {
+		s.syncStoppedData()
+	}
 	exit := Exit{Code: code, Signal: signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
 	if st := s.Status(); st.State == StateRunning {
 		exit.upFor = exit.At.Sub(st.Since)
