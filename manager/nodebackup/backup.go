@@ -15,7 +15,9 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
+	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/capability"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
@@ -376,6 +378,10 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 }
 
 func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
+	// nodeos does not sync it, and a backup that resumes after a power loss would store whatever is left of it.
+	if err := errors.Join(durable.Sync(s.Path), durable.Sync(filepath.Dir(s.Path))); err != nil {
+		return fmt.Errorf("chain snapshot: %w", err)
+	}
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
 	j.setSnapshot(s.Path)
 	j.Stage = stageSnapshot
@@ -390,6 +396,10 @@ func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.
 	}
 	c, err := layout.Holds()
 	for _, f := range c.Snapshots {
+		if f.ID == info.HeadID && isTorn(f.Path) {
+			return node.Snapshot{}, hint.With(fmt.Errorf("the chain snapshot %s is %w", f.Path, snapshotfile.ErrIncomplete),
+				"delete that file, and try again")
+		}
 		if f.ID == info.HeadID {
 			return node.Snapshot{HeadNum: f.Num, HeadID: f.ID, Time: info.HeadTime, Path: f.Path}, nil
 		}

@@ -17,6 +17,8 @@ import (
 	"roundtable/clock"
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/capability"
 	"roundtable/internal/lib/hang"
 	"roundtable/logkey"
@@ -142,6 +144,9 @@ func awaitsFinality(path string) bool { return strings.HasPrefix(filepath.Base(p
 
 // keepRequested moves the requested snapshot to the local snapshots folder, and deletes those that it supersedes.
 func (b *backups) keepRequested(ctx context.Context, request snapshotRequest, f node.SnapshotFile) error {
+	if isTorn(f.Path) {
+		return b.discardRequested(f)
+	}
 	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
 	}
@@ -155,6 +160,20 @@ func (b *backups) keepRequested(ctx context.Context, request snapshotRequest, f 
 	}
 	b.log.Info("local chain snapshot made", "block", f.Num, "took", request.Took.Round(time.Millisecond))
 	return b.dropSuperseded()
+}
+
+// isTorn reports whether a chain snapshot has lost its end. nodeos gives a snapshot its final name without syncing it.
+func isTorn(path string) bool {
+	return nodedirs.IsBlank(path) || errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete)
+}
+
+// discardRequested deletes a requested snapshot that a power loss has torn, so that it supersedes no sound one.
+func (b *backups) discardRequested(f node.SnapshotFile) error {
+	b.log.Warn("deleting a chain snapshot that did not reach the disk", "block", f.Num)
+	if err := b.data.DeleteSnapshot(f.Path); err != nil {
+		return err
+	}
+	return b.updateRequest(func(o *snapshotRequest) { *o = snapshotRequest{Took: o.Took} })
 }
 
 // keepAsLocal also keeps a backup's snapshot as a local snapshot, unless those are disabled. It counts as the periodic

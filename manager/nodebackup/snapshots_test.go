@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/test/files"
@@ -36,6 +37,36 @@ func TestALateSnapshotIsAdopted(t *testing.T) {
 	})
 	if list := r.runner.paths.LocalSnapshots(); list[0].Num != s.HeadNum || len(r.nodeContents().Snapshots) > 0 {
 		t.Errorf("local: %+v; in nodeos' folder: %+v", list, r.nodeContents().Snapshots)
+	}
+}
+
+func TestASnapshotThatAPowerLossToreIsNotKept(t *testing.T) {
+	t.Parallel()
+	for name, content := range map[string]string{"empty": "", "half": snapshotfile.Magic + "\x01\x00\x00\x00\x40"} {
+		d := newDataFolder(t)
+		file := fmt.Sprintf("snapshots/snapshot-%08x%056d.bin", 50, 0)
+		d.put(file, content)
+		if v, _ := d.starter.survey(); len(v.snapshots()) > 0 {
+			t.Errorf("%s: got %v to rebuild from, want none", name, v.snapshots())
+		}
+		request := snapshotRequest{Head: 50}
+		d.must(d.backups.keepRequested(t.Context(), request, node.SnapshotFile{Path: d.paths.Data(file), Num: 50}))
+		if left := filesIn(d.paths.Data("snapshots")); len(left) > 0 {
+			t.Errorf("%s: got the files %v, want none", name, left)
+		}
+	}
+}
+
+func TestAnEmptyRecordOfTheChainSetsNoSnapshotAside(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	newer := fmt.Sprintf("snapshots/snapshot-%08x%056d.bin", 50, 0)
+	d.put("snapshots/local/chain", "")
+	d.put(fmt.Sprintf("snapshots/local/snapshot-%08x%056d.bin", 5, 0), "older")
+	d.put(newer, "newer")
+	d.must(d.data.KeepSnapshot(d.paths.Data(newer), "ours"))
+	if got, chain := d.paths.LocalSnapshots(), d.paths.SnapshotChain(); len(got) != 2 || chain != "ours" {
+		t.Errorf("got %v of the chain %q, want two snapshots of ours", got, chain)
 	}
 }
 

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -122,8 +121,7 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 	}
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
 		// nodeos reports no recognizable error for an incomplete file, so a rescue would not move on to the next one.
-		unreadable := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete) ||
-			v.leap5 && snapshotfile.NeedsSpring(f.Path)
+		unreadable := isTorn(f.Path) || (v.leap5 && snapshotfile.NeedsSpring(f.Path))
 		return unreadable || v.failed.has(v.now, f.Path) ||
 			v.isFromOtherChain(f.Path, slices.Contains(configured, f.Path))
 	})

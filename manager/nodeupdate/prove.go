@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"roundtable/chain"
+	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/lib/hang"
 	"roundtable/node"
@@ -101,6 +104,11 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 		return "the head block already has a chain snapshot", nil
 	}
 	if err != nil {
+		return "", fmt.Errorf("chain snapshot: %w", err)
+	}
+	path := filepath.Join(u.Node.Supervisor.Layout().Snapshots, filepath.Base(s.Path)) // nodeos may see it elsewhere
+	err = errors.Join(durable.Sync(path), durable.Sync(filepath.Dir(path)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a container's own folder is out of reach
 		return "", fmt.Errorf("chain snapshot: %w", err)
 	}
 	return fmt.Sprintf("%s of block #%d", s.Path, s.HeadNum), nil

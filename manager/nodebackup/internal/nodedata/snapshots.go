@@ -164,7 +164,17 @@ func (m *Mover) ExpireSnapshots(keep int) {
 // the snapshot is on another file system.
 func (m *Mover) KeepSnapshot(path, chainID string) error {
 	dir := m.paths.LocalFolder()
-	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != chainID {
+	if err := m.sync(path); err != nil { // nodeos does not, and a local snapshot must never be incomplete
+		return err
+	}
+	known, err := os.ReadFile(filepath.Join(dir, chainFile))
+	if err == nil && len(known) == 0 { // earlier releases did not sync it; it says nothing about the snapshots' chain
+		known = []byte(chainID)
+		if err := durable.Write(filepath.Join(dir, chainFile), known); err != nil {
+			return err
+		}
+	}
+	if err != nil || string(known) != chainID {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
@@ -188,7 +198,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 	if err := os.Link(path, to); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return errors.Join(m.sync(to), m.sync(dir), m.sync(filepath.Dir(dir)))
+	return errors.Join(m.sync(dir), m.sync(filepath.Dir(dir)))
 }
 
 // LinkForUpgrade links a snapshot into the old version's folder and returns its new path. Once the link is on disk, it
