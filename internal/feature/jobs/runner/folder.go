@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"roundtable/fsm"
 	"roundtable/internal/lib/fsutil"
@@ -35,7 +36,8 @@ func (a *attempt) prepareFolder() error {
 	return nil
 }
 
-// statItemFiles checks that the items with a path are files in dir, and sets their clean paths and actual sizes.
+// statItemFiles checks that the items with a path are files in dir, syncs them, and sets their clean paths and
+// actual sizes.
 func statItemFiles(dir string, items []fsm.Item) error {
 	for i := range items {
 		if item := &items[i]; item.Member != "" {
@@ -68,7 +70,20 @@ func statItemFile(dir string, item *fsm.Item) error {
 		return errors.New("it is a folder, a link or a special file")
 	}
 	item.Place, item.Size = path, uint64(info.Size())
-	return nil
+	return syncItemFile(root, path)
+}
+
+// syncItemFile makes a file that a job has written durable, with its name, before the cluster lists it.
+func syncItemFile(root *os.Root, path string) error {
+	for ; ; path = filepath.Dir(path) {
+		file, err := root.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the job may swap in a pipe
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Sync(), file.Close()); err != nil || path == "." {
+			return err
+		}
+	}
 }
 
 // removeFile deletes the expired file. A missing file counts as removed.
