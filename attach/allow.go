@@ -58,7 +58,7 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	}
 	err = s.checkWritable(ctx, allowedFolder{dir: dir, home: home, owner: int(owner), service: int(uid)})
 	if err != nil && isNew {
-		removeErr := os.Remove(filepath.Join(s.Etc, dropIn))
+		removeErr := durable.Remove(filepath.Join(s.Etc, dropIn))
 		_, reloadErr := s.Run(ctx, "systemctl", "daemon-reload")
 		return errors.Join(err, removeErr, reloadErr)
 	}
@@ -141,7 +141,7 @@ func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
 		return 0, &Problem{dir + " is not empty", "choose a new folder, or give this one to the home's owner with chown -R"}
 	}
-	return uid, os.Chown(dir, int(uid), int(gid))
+	return uid, errors.Join(os.Chown(dir, int(uid), int(gid)), durable.Sync(dir))
 }
 
 // mkdirWorldReadable creates the missing folders of a path so that all users can enter them, regardless of the umask.
@@ -151,7 +151,7 @@ func mkdirWorldReadable(dir string) error {
 		return err
 	}
 	for created := dir; created != existing; created = filepath.Dir(created) {
-		if err := os.Chmod(created, 0o755); err != nil {
+		if err := errors.Join(os.Chmod(created, 0o755), durable.Sync(created), durable.Sync(filepath.Dir(created))); err != nil {
 			return err
 		}
 	}

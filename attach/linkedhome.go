@@ -83,7 +83,7 @@ func (s *System) followHome(ctx context.Context, home string) error {
 func (s *System) removeStale(ctx context.Context, files map[string]string) error {
 	removed := false
 	for name := range files {
-		err := os.Remove(filepath.Join(s.Etc, name))
+		err := durable.Remove(filepath.Join(s.Etc, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"roundtable/durable"
 )
 
 // Owner is what starts and stops the old node: a systemd unit, a container, or two commands.
@@ -145,7 +147,7 @@ func (s *System) start(ctx context.Context, r *Record, isRunning bool) error {
 
 func (s *System) unblockUnit(ctx context.Context, unit string) error {
 	file := s.dropIn(unit)
-	if err := os.Remove(file); errors.Is(err, os.ErrNotExist) {
+	if err := durable.Remove(file); errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err

@@ -419,7 +419,11 @@ func retireFile(home, name string) error {
 	if err := durable.MkdirAll(dir); err != nil {
 		return err
 	}
-	return os.Rename(file, filepath.Join(dir, filepath.Base(name)+time.Now().UTC().Format(".20060102-150405.000")))
+	kept := filepath.Join(dir, filepath.Base(name)+time.Now().UTC().Format(".20060102-150405.000"))
+	if err := os.Rename(file, kept); err != nil {
+		return err
+	}
+	return errors.Join(durable.Sync(dir), durable.Sync(filepath.Dir(file)))
 }
 
 func writeAll(dir string, files map[string][]byte) error {

@@ -343,7 +343,7 @@ func (s *System) writeWorldReadable(file, text string) error {
 	if err := mkdirWorldReadable(filepath.Dir(file)); err != nil {
 		return err
 	}
-	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))
+	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644), durable.Sync(file))
 }
 
 // uninstall removes the files that install wrote, unless they now belong to another home.
@@ -352,7 +352,7 @@ func (s *System) uninstall(ctx context.Context, r *Record) error {
 		return nil
 	}
 	for _, file := range r.Files {
-		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := durable.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if strings.HasSuffix(filepath.Dir(file), ".service.d") {

@@ -199,5 +199,5 @@ func (r *bugReport) write(now time.Time) error {
 		return err
 	}
 	_, err = f.Write(packed.Bytes())
-	return errors.Join(err, f.Close())
+	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 
@@ -112,7 +111,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 		return nil
 	}
 	if len(r.retained) == 0 {
-		if err := os.Remove(f.copyPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := durable.Remove(f.copyPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("cannot delete the copy of a removed key: %w", err)
 		}
 		f.copied = nil

@@ -218,7 +218,7 @@ func setDataAside(host Host, home string, c *config.Config) error {
 		}
 	}
 	host.printf("The data from the earlier snapshot is now in %s. Delete it once the member is ready.", aside)
-	if err := durable.Sync(dir); err != nil {
+	if err := errors.Join(durable.Sync(aside), durable.Sync(dir)); err != nil {
 		return err
 	}
 	return setAside(home, slices.Concat([]string{"reader", "synced.json"}, bootstrapJournals)...)
