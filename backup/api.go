@@ -3,6 +3,7 @@ package backup
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"strings"
 	"time"
@@ -36,6 +37,9 @@ type Damage struct {
 const maxDamage = 100
 
 func (d *Damage) Error() string {
+	if isInaccessible(d.Err) {
+		return fmt.Sprintf("backup %s cannot be read here: %v", d.Backup, d.Err)
+	}
 	s := fmt.Sprintf("backup %s is damaged: %v", d.Backup, d.Err)
 	if len(d.Objects) > 0 {
 		s += "; objects " + abbreviate(d.Objects)
@@ -46,20 +50,28 @@ func (d *Damage) Error() string {
 	return s
 }
 
+// isInaccessible reports whether an object may be intact, but this version, key or user cannot read it.
+func isInaccessible(err error) bool {
+	return errors.Is(err, ErrNewer) || errors.Is(err, ErrKey) || errors.Is(err, fs.ErrPermission)
+}
+
 // Unwrap returns the error of the first object.
 func (d *Damage) Unwrap() error { return d.Err }
 
 // Damages returns every Damage in a joined error, such as one from Repository.List.
 func Damages(err error) (all []*Damage) {
-	var joined interface{ Unwrap() []error }
-	if d := (*Damage)(nil); errors.As(err, &joined) {
-		for _, err := range joined.Unwrap() {
-			all = append(all, Damages(err)...)
+	switch e := err.(type) { //nolint:errorlint // errors.As would look past a Damage, at the errors joined in it
+	case *Damage:
+		return []*Damage{e}
+	case interface{ Unwrap() []error }:
+		for _, inner := range e.Unwrap() {
+			all = append(all, Damages(inner)...)
 		}
-	} else if errors.As(err, &d) {
-		all = append(all, d)
+		return all
+	case interface{ Unwrap() error }:
+		return Damages(e.Unwrap())
 	}
-	return all
+	return nil
 }
 
 func abbreviate(names []string) string {

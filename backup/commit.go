@@ -199,7 +199,8 @@ func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 }
 
 // List returns all committed backups, oldest first. If some manifests are damaged, it returns the other backups and an
-// error that joins a *Damage for each. Manifests that have a summary are not read, so only Verify detects their damage.
+// error that joins a *Damage for each. So it does for manifests that this version, key or user cannot read, unless no
+// other is left. Manifests that have a summary are not read, so only Verify detects their damage.
 func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	manifests, summaries, err := r.listCommitted(ctx)
 	if err != nil {
@@ -208,6 +209,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	var mu sync.Mutex
 	var all []Info
 	var damages []*Damage
+	var refusal error
 	if err := forEach(ctx, maxRequests, manifests, func(ctx context.Context, o Object) error {
 		s, err := r.summarize(ctx, o, summaries[strings.TrimPrefix(o.Name, manifestsPrefix)])
 		mu.Lock()
@@ -217,6 +219,10 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 		case errors.As(err, &damage):
 			damages = append(damages, damage)
 		case errors.Is(err, ErrNotFound): // deleted since the listing
+		case isInaccessible(err):
+			refusal = err
+			id := strings.TrimPrefix(o.Name, manifestsPrefix)
+			damages = append(damages, &Damage{Backup: id, Objects: []string{o.Name}, Err: err})
 		case err != nil:
 			return err
 		default:
@@ -225,6 +231,9 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 		return nil
 	}); err != nil {
 		return nil, err
+	}
+	if len(all) == 0 && refusal != nil { // the fault is probably not that of single backups
+		return nil, refusal
 	}
 	slices.SortFunc(all, func(a, b Info) int {
 		return cmp.Or(cmp.Compare(a.Meta.Created, b.Meta.Created), cmp.Compare(a.ID, b.ID))

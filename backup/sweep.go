@@ -18,13 +18,16 @@ import (
 // defaultGrace is the default for Keep.Grace.
 const defaultGrace = 30 * 24 * time.Hour
 
+// clockTimeout limits the write that asks for the store's time. Some stores report a full quota as a temporary error.
+const clockTimeout = time.Minute
+
 type sweep struct {
 	r        *Repository
 	keep     map[string]bool
 	drop     map[string]bool
 	grace    time.Duration
 	progress *progress
-	now      time.Time // by the store's clock
+	now      time.Time // by the store's clock; zero if the store accepts no writes
 
 	items     []item               // sorted
 	roots     map[string][]string  // ID -> which of manifests/, pending/ and ahead/ hold a manifest for it
@@ -56,6 +59,8 @@ func (p item) compare(o item) int {
 //
 // If a manifest that must be kept is unreadable, its references are unknown, so Sweep fails after deleting only
 // Keep.Drop. If Sweep is killed, the next call resumes the work.
+//
+// Sweep needs no free space. If the store accepts no writes, its time is unknown, and Keep.Grace never expires.
 //
 // Keep.Keep must list every finished or running backup, and the backups that the running ones build on.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
@@ -120,13 +125,17 @@ func (s *sweep) run(ctx context.Context) error {
 	})
 }
 
-// readStoreTime gets the store's time, which may differ from ours, by writing and deleting an object.
+// readStoreTime gets the store's time, which may differ from ours, by writing and deleting an object. If the write
+// fails, the time stays unknown: a full store is the one that needs a sweep most.
 func (s *sweep) readStoreTime(ctx context.Context) error {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
 	own := clockPrefix + hex.EncodeToString(b[:])
-	if err := s.r.store.Put(ctx, own, []byte("what time is it\n")); err != nil {
-		return fmt.Errorf("ask the store for its time: %w", err)
+	writing, cancel := context.WithTimeout(ctx, clockTimeout)
+	defer cancel()
+	if err := s.r.store.Put(writing, own, []byte("what time is it\n")); err != nil {
+		s.r.log.Warn("cannot write to the repository, so this sweep keeps the leftovers of unknown backups", "error", err)
+		return context.Cause(ctx)
 	}
 	var names []string
 	for o, err := range s.r.store.List(ctx, clockPrefix) {
@@ -202,6 +211,8 @@ func (s *sweep) mayCollect(id string) bool {
 		return true // it is dropped or committed
 	case s.keep[id]:
 		return false // it is running
+	case s.now.IsZero():
+		return false // its age is unknown
 	}
 	return s.now.Sub(s.newest[id]) > s.grace
 }
@@ -297,7 +308,8 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 	if err != nil {
 		return err
 	}
-	if refs.computed && m.prefix == manifestsPrefix {
+	writable := !s.now.IsZero()
+	if refs.computed && m.prefix == manifestsPrefix && writable {
 		if s.summaries[m.id] { // the stored summary is unusable; failing to delete it is harmless
 			_ = s.r.store.Delete(ctx, summariesPrefix+m.id)
 		}

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"roundtable/backup"
 )
@@ -113,6 +114,8 @@ func (p *Problem) Unwrap() []error {
 		all = append(all, backup.ErrExists)
 	case Unreadable, TooBig:
 		all = append(all, backup.ErrUnreadable)
+	case Permission:
+		all = append(all, fs.ErrPermission)
 	}
 	if p.Err != nil {
 		all = append(all, p.Err)
