@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,6 +125,9 @@ func tryStore(ctx context.Context, url, envFile string) (err error) {
 		if options.Env, err = store.ReadEnv(envFile); err != nil {
 			return err
 		}
+	}
+	if strings.HasPrefix(url, "file:") { // a folder needs no credentials, and a share that hangs could trap a thread
+		return nil
 	}
 	s, err := store.Open(ctx, url, options)
 	if err != nil {

@@ -17,8 +17,7 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context is done,
-// except on a hung file system.
+// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context is done.
 type Bucket struct {
 	url     string // without secrets
 	driver  driver

@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/stuck"
 	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
@@ -28,6 +29,14 @@ var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_C
 // must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never quote a value or a
 // nonexistent path.
 func ReadEnv(path string) ([]string, error) {
+	env, err := stuck.Try(path, func() ([]string, error) { return readEnv(path) })
+	if errors.Is(err, stuck.ErrNoAnswer) {
+		return nil, &Problem{Code: Stalled, Hint: stuck.Hint, Err: err}
+	}
+	return env, err
+}
+
+func readEnv(path string) ([]string, error) {
 	if err := redact.CheckPath(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &Problem{Code: BadEnv, Hint: "create the file, or correct its path", Err: err}
 	} else if err != nil {

@@ -22,6 +22,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stuck"
 )
 
 // unfinishedDir is the store's subfolder for files being written. They are renamed once complete and synced. Each
@@ -52,11 +53,7 @@ func (f *folder) share(dir string) error {
 	return os.Chmod(dir, info.Mode()|f.shared|f.shared>>2)
 }
 
-func openFile(u *url.URL, o Options) (driver, error) {
-	root, err := folderOf(u)
-	if err != nil {
-		return nil, problem(BadURL, err, "")
-	}
+func openFolder(u *url.URL, root string, o Options) (*folder, error) {
 	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
 	f := &folder{root: root, limits: o.Limits, shared: readerModes[u.Query().Get("readable_by")]}
 	if create {
@@ -128,6 +125,7 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 		if _, err := file.Write(rest[:n]); err != nil {
 			return err
 		}
+		noteProgress(ctx)
 		rest = rest[n:]
 	}
 	if f.shared != 0 {
@@ -241,6 +239,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 			}
 			return nil, err
 		}
+		noteProgress(ctx)
 		rest = rest[n:]
 	}
 	return body, nil
@@ -298,6 +297,7 @@ func (f *folder) walk(ctx context.Context, dir, prefix string, visit func(string
 		var entries []fs.DirEntry
 		entries, err = file.ReadDir(pageSize)
 		for _, d := range entries {
+			noteProgress(ctx)
 			if err := f.walkEntry(ctx, dir+d.Name(), d, prefix, visit); err != nil {
 				return err
 			}
@@ -373,6 +373,8 @@ func (f *folder) diagnose(err error) diagnosis {
 		return slices.ContainsFunc(all, func(e syscall.Errno) bool { return errors.Is(err, e) })
 	}
 	switch {
+	case errors.Is(err, stuck.ErrNoAnswer):
+		return diagnosis{code: Stalled, hint: stuck.Hint}
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
 		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new, run mkdir -p " +
 			hint.Quote(f.root) + ", or set create_dir=true in the URL"}

@@ -119,7 +119,7 @@ func openDriver(ctx context.Context, u *url.URL, prefix string, env *environment
 	case "azblob":
 		return openAzure(u, prefix, env, o)
 	}
-	return openFile(u, o)
+	return openTimedFolder(ctx, u, o)
 }
 
 // prefixOf returns the prefix of all object names, which is empty or ends with a slash.

@@ -22,6 +22,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/internal/feature/deletion"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stuck"
 )
 
 const (
@@ -134,9 +135,12 @@ func (j Job) storeURL() string {
 	if err != nil || !j.Create || u.Scheme != "file" || u.Query().Has("create_dir") {
 		return j.Repository.URL
 	}
-	_, err = os.Lstat(u.Path)
-	neighbors, _ := os.ReadDir(filepath.Dir(filepath.Clean(u.Path)))
-	if !errors.Is(err, fs.ErrNotExist) || len(neighbors) == 0 {
+	isNew, err := stuck.Try(filepath.Clean(u.Path), func() (bool, error) {
+		_, err := os.Lstat(u.Path)
+		neighbors, _ := os.ReadDir(filepath.Dir(filepath.Clean(u.Path)))
+		return errors.Is(err, fs.ErrNotExist) && len(neighbors) > 0, nil
+	})
+	if err != nil || !isNew { // opening the store reports a folder that hangs
 		return j.Repository.URL
 	}
 	u.RawQuery = strings.TrimPrefix(u.RawQuery+"&create_dir=true", "&")

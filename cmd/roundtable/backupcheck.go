@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -122,6 +123,9 @@ func configuredRepository(name string, r config.Repository) namedRepository {
 	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r.ReadOnly}
 }
 
+// folderTimeout is how long a check waits for a folder. It lets a sleeping disk spin up.
+const folderTimeout = 20 * time.Second
+
 func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	v := repositoryCheck{Repository: c.name, URL: redact.Hidden, Store: "not reached"}
 	if store.CheckURL(c.flags.url) == nil {
@@ -135,7 +139,12 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	if err != nil {
 		return fail(err)
 	}
-	bucket, err := store.Open(ctx, r.URL, store.Options{Env: r.Env})
+	options := store.Options{Env: r.Env}
+	if strings.HasPrefix(r.URL, "file:") {
+		options.Stall = folderTimeout
+		options.Patience = folderTimeout
+	}
+	bucket, err := store.Open(ctx, r.URL, options)
 	if err != nil {
 		return fail(err)
 	}

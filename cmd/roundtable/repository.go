@@ -24,6 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/durable"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/stuck"
 	"roundtable/meter"
 	"roundtable/textfile"
 )
@@ -81,6 +82,9 @@ func (f directRepository) repository() (worker.Repository, error) {
 	return r, nil
 }
 
+// workerStopTimeout is how long an interrupted job may take to save its progress.
+const workerStopTimeout = 10 * time.Second
+
 // runJob runs a repository job in this process and passes each reported line to handle. A failed job returns a
 // *worker.Failure.
 func runJob(ctx context.Context, job worker.Job, handle func(worker.Line)) error {
@@ -90,7 +94,12 @@ func runJob(ctx context.Context, job worker.Job, handle func(worker.Line)) error
 	}
 	out, in := io.Pipe()
 	defer func() { _ = out.Close() }()
-	go func() { in.CloseWithError(worker.Run(ctx, bytes.NewReader(text), in)) }()
+	go func() { // the folder of a restore may hang
+		_, err := stuck.Call(ctx, job.Folder, workerStopTimeout, func() (struct{}, error) {
+			return struct{}{}, worker.Run(ctx, bytes.NewReader(text), in)
+		})
+		in.CloseWithError(err)
+	}()
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 16<<20)
 	for lines.Scan() {
