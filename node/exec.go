@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -123,4 +124,9 @@ func describeExit(c *child.Process) string {
 		return "killed by signal " + signal.String()
 	}
 	return "exit code " + strconv.Itoa(code)
+}
+
+// unkillableText describes a helper for which KillAndWait has failed.
+func unkillableText(c *child.Process) string {
+	return fmt.Sprintf("process %d does not exit after SIGKILL: it probably waits for a file system that hangs", c.PID())
 }

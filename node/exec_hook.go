@@ -73,8 +73,10 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	select {
 	case <-c.Done():
 	case <-ctx.Done():
-		c.Kill()
-		<-c.Done()
+		if !c.KillAndWait() {
+			finish()
+			return nil, &HookError{Path: path, Text: unkillableText(c), Err: ctx.Err()}
+		}
 	}
 	finish()
 	redact.Refresh() // the hook may have renewed a credential

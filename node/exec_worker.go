@@ -68,7 +68,7 @@ func (e *WorkerError) Unwrap() error { return e.Err }
 // RunWorker runs one of Roundtable's own programs to completion, in a new process group that dies with this process. A
 // nonzero exit code yields a *WorkerError, as does a stdout line over 1 MiB, which Line does not receive. When ctx
 // ends, the worker gets SIGTERM, and after Patience its whole group gets SIGKILL. The error then wraps ctx.Err(),
-// but a worker that still succeeds yields no error.
+// but a worker that still succeeds yields no error. RunWorker returns even if the worker cannot be killed.
 func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	fail := func(err error) error {
 		return &WorkerError{Path: cfg.Path, Text: err.Error(), Code: -1, Err: err}
@@ -112,8 +112,10 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 		_ = c.Signal(syscall.SIGTERM)
 		if !closedWithin(c.Done(), cfg.Patience) {
 			killed = true
-			c.Kill()
-			<-c.Done()
+			if !c.KillAndWait() {
+				finish(0)
+				return &WorkerError{Path: cfg.Path, Text: unkillableText(c), Code: -1, Lines: stderrLines, Err: ctx.Err()}
+			}
 		}
 	}
 	all := finish(workerDrainTimeout)

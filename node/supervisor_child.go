@@ -10,6 +10,7 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 	"roundtable/internal/feature/keeper"
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/stuck"
 )
 
 // nodeProcess is a nodeos that this process or its keeper has started.
@@ -24,6 +25,10 @@ type nodeProcess interface {
 // startChild starts a helper in its own process group. The helper is killed when this process exits, and the rest of
 // its group is killed when the helper exits.
 func startChild(cmd *exec.Cmd) (*child.Process, error) {
+	// An exec from a file system that hangs would hold up the garbage collector, and with it this whole process.
+	if _, err := stuck.Try(cmd.Path, func() ([]byte, error) { return firstLine(cmd.Path), nil }); err != nil {
+		return nil, err
+	}
 	return startExplained(cmd, func() (*child.Process, error) {
 		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
 	})

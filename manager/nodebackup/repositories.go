@@ -53,8 +53,10 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	if err != nil {
 		return err
 	}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
 	var reported, parseErr error
-	err = node.RunWorker(ctx, node.WorkerConfig{
+	err = node.RunWorker(running, node.WorkerConfig{
 		Path: proc.OwnProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
 		Line: func(text []byte) {
 			l, err := worker.ReadLine(text)
@@ -63,6 +65,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 				parseErr = err
 			case l.Failed != nil:
 				reported = l.Failed
+				stop() // it cannot exit while one of its threads waits for a file system that hangs
 			default:
 				on(l)
 			}

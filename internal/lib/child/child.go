@@ -6,13 +6,17 @@ package child
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/stuck"
 )
 
 // Options configure how a child is started.
@@ -171,6 +175,17 @@ func (p *Process) SignalGroup(sig syscall.Signal) error {
 		return err
 	}
 	return nil
+}
+
+// killTimeout is how long a killed process may take to exit.
+const killTimeout = 5 * time.Second
+
+// KillAndWait calls Kill and waits for Done. It returns false if the child is held in a system call, as on a file
+// system that hangs. Such a child runs none of its own code again, and is reaped whenever it exits. Wait and Exit block
+// until then.
+func (p *Process) KillAndWait() bool {
+	p.Kill()
+	return stuck.Await(fmt.Sprintf("the killed process %d", p.PID()), p.done, killTimeout)
 }
 
 // Kill sends SIGKILL to the group, and to the child in case it has left the group. It does not wait.

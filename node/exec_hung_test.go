@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/internal/lib/stuck"
+	"roundtable/internal/lib/stuck/stucktest"
+)
+
+func TestHelpersOnAShareThatHangs(t *testing.T) {
+	const unkillable = "does not exit after SIGKILL"
+	tests := map[string]struct {
+		run  func(ctx context.Context, path string) error
+		want string
+	}{
+		"hook": {func(ctx context.Context, path string) error {
+			_, err := RunHook(ctx, "/bin/cat", []string{path}, nil)
+			return err
+		}, unkillable},
+		"worker": {func(ctx context.Context, path string) error {
+			return RunWorker(ctx, WorkerConfig{Path: "/bin/cat", Args: []string{path}, Patience: time.Second})
+		}, unkillable},
+		"program": {func(ctx context.Context, path string) error {
+			_, err := RunHook(ctx, path, nil, nil)
+			return err
+		}, stuck.ErrNoAnswer.Error()},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			share := t.TempDir()
+			stucktest.Mount(t, share)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			if err := tt.run(ctx, filepath.Join(share, "file")); err == nil || !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("got %v, want %q", err, tt.want)
+			}
+		})
+	}
+}
