@@ -11,6 +11,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/stuck"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -61,6 +62,9 @@ const missingProgramHint = "give the path of a program, without arguments; wrap 
 
 // CheckProgram rejects a hook or other configured program that is missing or that other users can modify.
 func (c *Config) CheckProgram(path string) error {
+	if _, err := stuck.Stat(path); errors.Is(err, stuck.ErrNoAnswer) {
+		return hint.With(fmt.Errorf("the program cannot be run: %w", err), stuck.Hint)
+	}
 	if err := redact.CheckPath(path); err != nil && filepath.IsAbs(path) {
 		return hint.With(fmt.Errorf("the program cannot be run: %w", err), missingProgramHint)
 	}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"filippo.io/age"
@@ -18,6 +19,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/s3params"
+	"roundtable/internal/lib/stuck"
 	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
@@ -272,7 +274,7 @@ func (c *Config) Missing() error {
 	var found problems
 	b := c.Backup
 	for key, file := range map[string]string{"backup.pre_hook": b.PreHook, "backup.post_hook": b.PostHook, "backup.volume_driver": b.VolumeDriver} {
-		if file != "" {
+		if file != "" && c.checkAnswers(&found, key, file) {
 			c.checkExecutable(&found, key, file)
 			c.checkNotWritable(&found, [2]string{key, file})
 		}
@@ -282,13 +284,14 @@ func (c *Config) Missing() error {
 		if err := s3params.Check(r.URL); err != nil {
 			found.add(c, at+"url", "correct this parameter: the repository cannot be opened with it", "%v", err)
 		}
-		if before := len(found); r.EnvFile != "" {
+		if r.EnvFile != "" && c.checkAnswers(&found, at+"env_file", r.EnvFile) {
+			before := len(found)
 			c.checkReadable(&found, at+"env_file", r.EnvFile, true)
 			if _, err := store.ReadEnv(r.EnvFile); err != nil && len(found) == before {
 				found.add(c, at+"env_file", store.Hint(err), "%v", err)
 			}
 		}
-		if r.EncryptionKeyFile == "" {
+		if r.EncryptionKeyFile == "" || !c.checkAnswers(&found, at+"encryption_key_file", r.EncryptionKeyFile) {
 			continue
 		}
 		before := len(found)
@@ -334,15 +337,31 @@ func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
 
 // ReadKey reads an encryption_key_file, which must be private to its owner. Errors never include the key.
 func ReadKey(file string) (string, error) {
-	info, err := os.Stat(file)
+	info, err := stuck.Stat(file)
 	if err != nil {
 		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // the path may be a pasted key
 	}
 	if err := fileaccess.CheckPrivate(file, info); err != nil {
 		return "", err
 	}
-	text, err := textfile.Read(file)
+	text, err := stuck.Try(file, func() ([]byte, error) { return textfile.Read(file) })
 	return string(text), err
+}
+
+// checkAnswers reports whether a file's file system answers. Only backups need the file, so it must hold up neither a
+// start nor a reload.
+func (c *Config) checkAnswers(found *problems, key, file string) bool {
+	_, err := stuck.Try(file, func() (struct{}, error) {
+		// Unlike a stat, an open is not answered from a network share's cache.
+		if f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
+			_ = f.Close()
+		}
+		return struct{}{}, nil
+	})
+	if err != nil {
+		found.add(c, key, stuck.Hint, "%v", err)
+	}
+	return err == nil
 }
 
 // checkFetchURL validates a value that may be a URL. It returns the scheme of a valid HTTP(S) URL, and "" otherwise.

@@ -5,10 +5,11 @@ import (
 	"io/fs"
 	"math"
 	"math/bits"
-	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/stuck"
 )
 
 // ErrUnknownSpace is the error for a file system that reports no size, as ramfs and some FUSE mounts do.
@@ -69,10 +70,20 @@ func ReadOnly(path string) (bool, error) {
 
 // Statfs is statfs(2), except that Bsize is always the unit of the block counts. The kernel's Bsize is the preferred
 // size of a transfer, which is many times larger on some FUSE and virtiofs mounts. Most callers want SpaceOf.
+// A file system that hangs yields stuck.ErrNoAnswer.
 func Statfs(path string, st *unix.Statfs_t) error {
-	if err := ignoringEINTR(func() error { return unix.Statfs(path, st) }); err != nil {
+	found, err := stuck.Try(path, func() (unix.Statfs_t, error) {
+		var found unix.Statfs_t
+		err := ignoringEINTR(func() error { return unix.Statfs(path, &found) })
+		return found, err
+	})
+	if errors.Is(err, stuck.ErrNoAnswer) {
+		return stuck.ErrNoAnswer // callers add the path
+	}
+	if err != nil {
 		return err
 	}
+	*st = found
 	if st.Frsize > 0 {
 		st.Bsize = st.Frsize
 	}
@@ -84,7 +95,7 @@ func Statfs(path string, st *unix.Statfs_t) error {
 func NearestExisting(path string) string {
 	for {
 		parent := filepath.Dir(path)
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
+		if _, err := stuck.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
 			return path
 		}
 		path = parent

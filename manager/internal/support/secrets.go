@@ -11,6 +11,7 @@ import (
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
@@ -27,10 +28,10 @@ func HideSecrets(settings func() *config.Config) {
 func secretsOf(c *config.Config) []string {
 	values := secretSettings(c)
 	for _, file := range jobs.SecretFiles(c) {
-		values = append(values, secrets.InFile(file)...)
+		values = append(values, findIn(file, secrets.InFile)...)
 	}
 	for _, program := range secrets.Tagged(c, "program") {
-		values = append(values, secrets.InScript(program)...)
+		values = append(values, findIn(program, secrets.InScript)...)
 	}
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) {
@@ -52,9 +53,16 @@ func secretsOf(c *config.Config) []string {
 			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
 		}
 	}
-	values = append(values, secretsOfJobs(c.Jobs.Dir)...)
+	values = append(values, findIn(c.Jobs.Dir, secretsOfJobs)...)
 	names := publishedNames(c, settings)
 	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
+}
+
+// findIn returns the secrets in a path. A path that hangs must not keep the others' secrets from being learned. Those
+// that it gave earlier stay hidden.
+func findIn(path string, find func(string) []string) []string {
+	values, _ := stuck.Try(path, func() ([]string, error) { return find(path), nil })
+	return values
 }
 
 // publishedNames returns the names that a member shows to others. They are never secret, wherever else they occur.

@@ -1,0 +1,21 @@
+package config
+
+import (
+	"path/filepath"
+	"testing"
+
+	"roundtable/internal/lib/stuck"
+	"roundtable/internal/lib/stuck/stucktest"
+)
+
+func TestABackupKeyOnAShareThatHangsIsOnlyMissing(t *testing.T) {
+	share := t.TempDir()
+	stucktest.Mount(t, share)
+	c := &Config{}
+	c.Backup.Repositories = map[string]Repository{
+		"default": {URL: "file://" + share, EncryptionKeyFile: filepath.Join(share, "backup.key")},
+	}
+	if got := Problems(c.Missing()); len(got) != 1 || got[0].Hint != stuck.Hint {
+		t.Errorf("got the problems %v, want one with the hint %q", got, stuck.Hint)
+	}
+}
