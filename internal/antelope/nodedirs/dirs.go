@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/stuck"
 )
 
 // Dirs are a node's folders as nodeos specifies them, without following links. They are absolute if Data and Config
@@ -135,7 +136,8 @@ func (d Dirs) Monitored() []string {
 }
 
 // Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders set by
-// options, and the targets of links in any of them. Config and ProtocolFeatures are omitted.
+// options, and the targets of links in any of them. Config and ProtocolFeatures are omitted. A folder that hangs has the
+// targets that it had last, or else stands for itself.
 func (d Dirs) Real() []string {
 	dirs := []string{d.Data}
 	for _, f := range d.optionFolders {
@@ -145,13 +147,24 @@ func (d Dirs) Real() []string {
 	}
 	var all []string
 	for _, dir := range dirs {
-		all = append(all, Resolve(dir))
-		for _, linked := range Linked(dir) {
-			all = append(all, Resolve(linked))
+		targets, known := lastTargets.Get(dir, func() []string { return targetsOf(dir) })
+		if !known {
+			targets = []string{dir}
 		}
+		all = append(all, targets...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+var lastTargets stuck.Cache[[]string]
+
+func targetsOf(dir string) []string {
+	all := []string{Resolve(dir)}
+	for _, linked := range Linked(dir) {
+		all = append(all, Resolve(linked))
+	}
+	return all
 }
 
 // Startup determines where a nodeos that Roundtable did not start looks for its configuration and data.

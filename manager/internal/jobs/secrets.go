@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"errors"
 	"maps"
 	"net/url"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"roundtable/backup/store"
 	"roundtable/config"
@@ -15,6 +17,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
@@ -38,10 +41,22 @@ var credentialFileVars = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZA
 func SecretFiles(c *config.Config) []string {
 	files := append(credentials(os.Environ()), secrets.Tagged(c, "file")...)
 	for _, r := range stores(c) {
-		if env, err := store.ReadEnv(r.EnvFile); err == nil {
-			files = append(files, credentials(env)...)
-		}
+		files = append(files, credentialsIn(r.EnvFile)...)
 	}
+	return files
+}
+
+// lastCredentials holds the result of credentialsIn for each env file.
+var lastCredentials sync.Map
+
+// credentialsIn returns the credential files that an env file names, or that it last named if it hangs.
+func credentialsIn(envFile string) []string {
+	env, err := store.ReadEnv(envFile) // an unusable file gives no credentials to anybody
+	if !errors.Is(err, stuck.ErrNoAnswer) {
+		lastCredentials.Store(envFile, credentials(env))
+	}
+	last, _ := lastCredentials.Load(envFile)
+	files, _ := last.([]string)
 	return files
 }
 
@@ -91,13 +106,27 @@ func nodeFiles(c *config.Config) []string {
 	current, _ := nodedirs.Load(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args)
 	planned := nodedirs.Of(c.Node.ConfigDir, c.Node.DataDir, nodeargs.Merge(next, nodeargs.Parse(c.Node.Args)))
 	files := append(current.Real(), planned.Real()...)
-	if start, err := nodeupdate.PreviewStart(c); err == nil { // adds the cluster's overlay and the version's options
+	if start := previewStart(c); start != nil { // adds the cluster's overlay and the version's options
 		files = append(files, nodedirs.Of(c.Node.ConfigDir, start.DataDir, start.Settings()).Real()...)
 	}
 	if program, err := exec.LookPath(c.Node.Path); err == nil {
 		files = append(files, program)
 	}
 	return files
+}
+
+var lastPreviews stuck.Cache[*nodeupdate.Preview]
+
+// previewStart returns how the node would start, or nil if it would not. The preview looks into the node's folders.
+func previewStart(c *config.Config) *nodeupdate.Preview {
+	preview, _ := lastPreviews.Get("the folders of the node in "+c.Node.DataDir, func() *nodeupdate.Preview {
+		start, err := nodeupdate.PreviewStart(c)
+		if err != nil {
+			return nil
+		}
+		return &start
+	})
+	return preview
 }
 
 // credentials returns the credential files that env refers to.

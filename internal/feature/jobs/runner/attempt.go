@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/internal/lib/panics"
+	"roundtable/internal/lib/stuck"
 	"roundtable/logkey"
 )
 
@@ -23,11 +24,16 @@ const (
 	// An attempt older than maxFreshAge must commit a report before it starts, because it may have been abandoned without
 	// this member's knowledge.
 	maxFreshAge = 2 * time.Second
+	// stopTimeout is how long work may take to stop. What is left then waits in a system call, and runs no further: its
+	// processes have been killed, and its context has ended.
+	stopTimeout = 10 * time.Second
 )
 
 var (
 	errStopping = errors.New("the manager was stopped")
 	errGone     = errors.New("the attempt has ended")
+	errHangs    = errors.New("its work cannot be stopped: a disk or a network share probably hangs")
+	errBlocked  = errors.New("an earlier attempt on this member still hangs, probably on a disk or a network share")
 	errCutOff   = fmt.Errorf("stopped, because no report reached the cluster for %s", schedule.MemberPatience)
 )
 
@@ -109,7 +115,7 @@ func (a *attempt) execute(ctx context.Context, stop context.CancelCauseFunc) Res
 	}
 	var result Result
 	if ctx.Err() == nil {
-		result = a.perform(ctx, advanced)
+		result = a.performOrAbandon(ctx, advanced)
 	}
 	switch cause := context.Cause(ctx); {
 	case cause == nil, result.End == fsm.EndFinal:
@@ -124,6 +130,19 @@ func (a *attempt) execute(ctx context.Context, stop context.CancelCauseFunc) Res
 }
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// performOrAbandon calls perform, and returns soon after ctx has ended even if perform does not.
+func (a *attempt) performOrAbandon(ctx context.Context, advanced func()) Result {
+	name := "the job " + a.work.Job
+	if stuck.Blocked(name) { // fail at once, so that another member can try
+		return Failed(errBlocked)
+	}
+	result, err := stuck.Call(ctx, name, stopTimeout, func() (Result, error) { return a.perform(ctx, advanced), nil })
+	if err != nil {
+		return Failed(errHangs)
+	}
+	return result
+}
 
 // perform removes an expired file, or prepares the job's folder and calls the executor.
 func (a *attempt) perform(ctx context.Context, advanced func()) Result {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -149,6 +150,37 @@ func TestTheNextAttemptWaitsForAnAbandonedOne(t *testing.T) {
 		if r.pass(time.Second); launched.Load() != 2 {
 			r.t.Errorf("%d attempts have begun", launched.Load())
 		}
+	})
+}
+
+func TestTheTimeoutEndsAnAttemptWhoseWorkHangs(t *testing.T) {
+	var launched atomic.Int32
+	var answer chan struct{}
+	work := func(context.Context, Attempt) Result {
+		launched.Add(1)
+		<-answer
+		return Result{End: fsm.EndFinal}
+	}
+	bubble(t, func(s *fsm.JobSpec) { s.Timeout = 15_000 }, work, func(r *rig) {
+		answer = make(chan struct{})
+		release := sync.OnceFunc(func() { close(answer) })
+		defer release()
+		r.fire()
+		r.pass(15*time.Second + stopTimeout + time.Second)
+		r.expect(fsm.JobFailed, "timed out after 15s: its work cannot be stopped")
+
+		r.fire()
+		r.pass(time.Second)
+		r.expect(fsm.JobFailed, "an earlier attempt on this member still hangs")
+		if got := launched.Load(); got != 1 {
+			r.t.Errorf("got %d launches, want 1", got)
+		}
+
+		release()
+		r.pass(time.Second)
+		r.fire()
+		r.pass(time.Second)
+		r.expect(fsm.JobDone, "")
 	})
 }
 

@@ -44,15 +44,14 @@ var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 // rules returns what a program may access. It rejects a job that requests access to a secret.
 func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	jobs := nodedirs.Resolve(g.Jobs)
+	mounts := ownMounts()
 	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
 	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs, append(slices.Clone(c.Read), p.Args...))) {
 		if path != "" {
-			r.secrets = append(r.secrets, nodedirs.Resolve(path))
+			r.secrets = append(r.secrets, resolveSecret(mounts, path))
 		}
 	}
-	for _, path := range g.Shared {
-		r.shared = append(r.shared, nodedirs.Resolve(path))
-	}
+	r.shared = append(r.shared, g.resolveShared(mounts, c)...)
 	for _, path := range procFiles {
 		r.rules = append(r.rules, rule{path, accessRead})
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,8 @@ const (
 	// pipeDrainTimeout is how long output is still read after the launcher exits. It matters only if a process outlives
 	// a killed launcher.
 	pipeDrainTimeout = 5 * time.Second
+	// launcherStopTimeout is how long the launcher may take to stop the command, before the manager steps in.
+	launcherStopTimeout = killGracePeriod + 2*time.Second
 )
 
 // notice is a status message that the launcher sends when the program starts, and when all its processes have exited.
@@ -36,6 +39,9 @@ type notice struct {
 
 // launch runs a plan through a launcher, and returns when all its processes are gone.
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
+	if err := ctx.Err(); err != nil { // planning may have waited for a file system until after the attempt was given up
+		return err
+	}
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // stopped with SIGTERM instead
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
 	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeDrainTimeout
@@ -54,15 +60,17 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	defer notices.Close()
 
 	ended := make(chan notice, 1)
+	var group atomic.Int64
 	go func() {
 		defer close(ended)
 		defer panics.Recover(ctx)
-		ended <- await(cmd, launcher, notices)
+		ended <- await(cmd, launcher, notices, &group)
 	}()
 	// A write fails only if the launcher has exited, which await reports.
 	_ = json.NewEncoder(orders).Encode(p)
 	tick := time.NewTicker(keepAliveInterval)
 	defer tick.Stop()
+	var overdue <-chan time.Time
 	for canceled, failed := ctx.Done(), out.failed; ; {
 		now := monotonic() // read first, so that a freeze in between can only shorten the deadline
 		_ = binary.Write(orders, binary.BigEndian, now+time.Until(until()))
@@ -74,12 +82,26 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 			return exitResult(n, out)
 		case <-tick.C:
 			continue
+		case <-overdue:
+			killHung(launcher, int(group.Load()))
+			continue
 		case <-canceled:
 		case <-failed:
 		}
 		canceled, failed = nil, nil
 		_ = launcher.Signal(syscall.SIGTERM)
+		overdue = time.After(launcherStopTimeout)
 	}
+}
+
+// killHung acts for a launcher that waits in a system call. If the program has started, the launcher is spared, since
+// only it knows the processes that have left the group. Otherwise it must not start the program later.
+func killHung(launcher *child.Process, group int) {
+	if group > 1 {
+		_ = unix.Kill(-group, unix.SIGKILL) // the group may be empty
+		return
+	}
+	launcher.Kill()
 }
 
 var errPanicked = errors.New("the command was abandoned after a panic in the manager")
@@ -115,13 +137,14 @@ func startWithPipes(cmd *exec.Cmd, start func() error) (orders, notices *os.File
 	return orders, notices, nil
 }
 
-// await waits for the launcher to exit, and returns its last notice.
-func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
+// await waits for the launcher to exit, and returns its last notice. It stores the program's group once it is known.
+func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader, group *atomic.Int64) notice {
 	var n notice
 	for decoder := json.NewDecoder(notices); !n.Ended; {
 		if decoder.Decode(&n) != nil {
 			break
 		}
+		group.Store(int64(n.Group))
 	}
 	if !n.Ended && n.Group > 1 {
 		_ = unix.Kill(-n.Group, unix.SIGKILL) // the launcher was killed before it could do so

@@ -50,7 +50,9 @@ func Main() {
 		os.Exit(1) // the parent is gone
 	}
 	end := notice{Ended: true}
-	if err := supervise(p, orders, json.NewEncoder(notices)); err != nil {
+	if len(p.Touch) > 0 {
+		touch(p.Touch)
+	} else if err := supervise(p, orders, json.NewEncoder(notices)); err != nil {
 		end.Problem = err.Error()
 	}
 	_ = json.NewEncoder(notices).Encode(end) // the manager may be dead

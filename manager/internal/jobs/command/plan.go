@@ -33,6 +33,8 @@ type plan struct {
 	Dir     string   `json:"dir"`
 	Memory  uint64   `json:"memory"`
 	Rules   []rule   `json:"rules"`
+
+	Touch []string `json:"touch,omitempty"` // if set, the launcher only looks at these paths: see awaitShares
 }
 
 // Check validates a command as a real attempt would, but runs nothing. dir is the working folder. It returns the

@@ -56,6 +56,9 @@ func secretsInArguments(c spec.Command) (values []string) {
 // secretsInValue returns value and the possible secrets within it, or nil if it is a path on this host.
 func secretsInValue(value string) []string {
 	if path, _, _ := strings.Cut(value, ":"); filepath.IsAbs(path) {
+		if ownMounts().ShareOf(path) != "" {
+			return nil
+		}
 		if _, err := os.Stat(path); err == nil {
 			return nil
 		}
@@ -88,6 +91,9 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	job, _ := r.cfg.Lookup(a.Job.Spec.ID)
 	if job.Command == nil {
 		return r.inner.Execute(ctx, a)
+	}
+	if err := awaitShares(ctx, *job.Command, a); err != nil {
+		return runner.Failed(err)
 	}
 	own := new(redact.Redactor)
 	own.Learn(secretsInArguments(*job.Command))
