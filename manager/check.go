@@ -17,6 +17,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
@@ -102,7 +103,7 @@ func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKey
 	for _, job := range runnableHere(c, files) {
 		v := Verdict{Subject: job.Spec.ID, Passed: "its definition is valid"}
 		if job.Command != nil {
-			v.checkCommand(c, job, specs)
+			v = v.withCommandChecked(ctx, c, job, specs)
 		}
 		switch {
 		case job.Spec.Kind != fsm.JobAction || !c.HasNode() || v.Problem != "":
@@ -147,6 +148,23 @@ func JobPaths(c *config.Config) (reads, writes []string) {
 		}
 	}
 	return reads, writes
+}
+
+// commandCheckTimeout keeps a job whose paths hang from hiding the verdicts on the others.
+const commandCheckTimeout = 15 * time.Second
+
+func (v *Verdict) withCommandChecked(ctx context.Context, c *config.Config, job spec.Job, all []fsm.JobSpec) Verdict {
+	ctx, cancel := context.WithTimeout(ctx, commandCheckTimeout)
+	defer cancel()
+	draft := *v
+	checked, err := stuck.Call(ctx, "the check of the job "+job.Spec.ID, stuck.Grace, func() (Verdict, error) {
+		draft.checkCommand(c, job, all)
+		return draft, nil
+	})
+	if err != nil {
+		return Verdict{Subject: v.Subject, Problem: "its paths cannot be checked: " + err.Error(), Hint: stuck.Hint}
+	}
+	return checked
 }
 
 func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) {

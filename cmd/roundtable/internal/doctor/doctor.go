@@ -21,6 +21,8 @@ import (
 	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/config"
 	"roundtable/internal/feature/deletion"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stuck"
 	"roundtable/manager"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
@@ -58,6 +60,7 @@ type exam struct {
 	jobsErr error // why the cluster's jobs are not known
 
 	nodePreview  *nodeupdate.Preview // nil if the node's configuration cannot be built
+	previewErr   error               // why it cannot be built
 	origin       nodebackup.Origin
 	originErr    error    // why the node has no data to start from
 	dryRunPassed bool     // nodeos started in a dry run
@@ -67,58 +70,70 @@ type exam struct {
 	binaryTrusted bool // checkBinaryTrusted has accepted the nodeos binary
 }
 
-// Examine runs all checks that apply to the member's role. If ctx is canceled, the report is meaningless.
+// Examine runs all checks that apply to the member's role, each within a time limit.
+// If ctx is canceled, the report is meaningless.
 func Examine(ctx context.Context, o Options) Report {
 	e := &exam{Options: o}
-	if e.checkConfig(); e.cfg == nil {
-		e.checkAccess([]string{o.Home}, []string{filepath.Join(o.Home, "config.toml")})
+	e.runAll(ctx, local("config", (*exam).checkConfig))
+	if e.cfg == nil {
+		e.runAll(ctx, local("permissions", func(e *exam) {
+			e.checkAccess([]string{o.Home}, []string{filepath.Join(o.Home, "config.toml")})
+		}))
 		e.checkFor("other checks", "").unknown("config.toml cannot be read")
 		return e.report()
 	}
 	manager.HideSecrets(e.cfg)
-	e.running = manager.Runs(ctx, e.cfg)
-	e.fetchOverview(ctx)
-	e.checkManager()
-	var previewErr error
+	e.runAll(ctx, step{"manager", networkLimit, func(e *exam, ctx context.Context) {
+		e.running = manager.Runs(ctx, e.cfg)
+		e.fetchOverview(ctx)
+		e.checkManager()
+	}})
 	if e.cfg.HasNode() {
-		previewErr = e.previewStart()
+		e.previewErr = hint.With(stuck.ErrNoAnswer, stuck.Hint) // unless the preview ends in time
+		e.runAll(ctx, local("nodeos config", func(e *exam) { e.previewErr = e.previewStart() }))
 	}
 
-	e.checkCertificate()
-	e.checkPermissions()
-	e.checkService(ctx)
-	e.checkEnvironment()
-	e.checkNeighbors()
-	e.checkSpace()
-	e.checkFsync(ctx)
-	e.checkStalls()
-	e.checkClock()
-	e.checkAddress()
-	e.checkPorts(ctx)
-	e.checkMembers(ctx)
-
+	e.runAll(ctx,
+		local("certificate", (*exam).checkCertificate),
+		local("permissions", (*exam).checkPermissions),
+		step{"service", fileLimit, (*exam).checkService},
+		local("environment", (*exam).checkEnvironment),
+		local("instances", (*exam).checkNeighbors),
+		local("disk space", (*exam).checkSpace),
+		step{"fsync", fileLimit, (*exam).checkFsync},
+		local("stalls", (*exam).checkStalls),
+		local("clock", (*exam).checkClock),
+		local("address", (*exam).checkAddress),
+		step{"ports", networkLimit, (*exam).checkPorts},
+		step{"members", networkLimit, (*exam).checkMembers},
+	)
 	if e.cfg.HasNode() {
-		e.checkNodeos(ctx, previewErr)
-		e.checkNewSource()
-		e.checkOtherNodes()
-		e.checkCPU()
-		e.checkChain(ctx)
+		e.runAll(ctx,
+			step{"nodeos", e.nodeosLimit(), func(e *exam, ctx context.Context) { e.checkNodeos(ctx, e.previewErr) }},
+			local("chain data", (*exam).checkNewSource),
+			local("other nodeos", (*exam).checkOtherNodes),
+			local("cpu", (*exam).checkCPU),
+			step{"chain id", networkLimit, (*exam).checkChain},
+		)
 		defer e.chain.close()
 	}
 	if e.cfg.MaySign() {
-		e.checkSigner(ctx)
-		e.checkSigningKey(ctx)
-		e.checkFinalizer(ctx)
+		e.runAll(ctx,
+			step{"signer", fileLimit, (*exam).checkSigner},
+			step{"signing key", networkLimit, (*exam).checkSigningKey},
+			step{"finalizer", networkLimit, (*exam).checkFinalizer},
+		)
 	}
-	e.listJobs(ctx)
-	e.checkJobs(ctx)
-	e.checkLastResort(ctx)
+	e.runAll(ctx,
+		step{"job", networkLimit, (*exam).listJobs},
+		step{"job", jobsLimit, (*exam).checkJobs},
+		step{"last resort", networkLimit, (*exam).checkLastResort},
+	)
 	e.checkRepositories(ctx)
 	if e.cfg.Manager.Reader {
-		e.checkReaderStore(ctx)
+		e.runAll(ctx, step{"reader store", networkLimit, (*exam).checkReaderStore})
 	}
-	e.checkChecklist(ctx)
-	e.checkAlerts()
+	e.runAll(ctx, step{"checklist", networkLimit, (*exam).checkChecklist}, local("alerts", (*exam).checkAlerts))
 	return e.report()
 }
 
@@ -168,9 +183,11 @@ func (e *exam) checkRepositories(ctx context.Context) {
 		return
 	}
 	for _, name := range e.cfg.Backup.RepositoryNames() {
-		c, deletionFinding := e.Repository(ctx, name, e.cfg.Backup.Repositories[name])
-		e.checkFor("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
-		e.reportDeletion(name, deletionFinding)
+		e.run(ctx, e.checkFor("repository", name), networkLimit, func(e *exam, ctx context.Context) {
+			c, deletionFinding := e.Repository(ctx, name, e.cfg.Backup.Repositories[name])
+			e.checkFor("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
+			e.reportDeletion(name, deletionFinding)
+		})
 	}
 	if len(e.cfg.Backup.Repositories) == 0 {
 		e.checkFor("repository", "").missing("add [backup.repositories.default] to config.toml",
