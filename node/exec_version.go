@@ -103,8 +103,9 @@ func runWithFlag(ctx context.Context, path, flag string, env []string) ([]byte, 
 	case <-ctx.Done():
 		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper may have dropped the flag and started a node in the default folder
 		closedWithin(c.Done(), time.Second)
-		c.Kill()
-		<-c.Done()
+		if !c.KillAndWait() {
+			return nil, noAnswerError{fmt.Errorf("node: %s %s: %s: %w", path, flag, unkillableText(c), ctx.Err())}
+		}
 	}
 	switch code, signal := decodeShellExit(c.Exit()); {
 	case ctx.Err() != nil:
