@@ -85,6 +85,7 @@ func (m *manager) listFeatures() []feature {
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
 		{Name: "settings", Extension: m.waitingSettingsAlert}, m.firstStartFeature(),
 		{Name: "shared settings", Run: m.summarizeSettings}, {Name: "tokens", Extension: m.expiringTokensAlert},
+		{Name: "hung work", Extension: hungWorkAlert},
 		{Name: "block latency", Extension: m.blockLatency}, {Name: "peers", Run: m.followPeers},
 	}, m.dutyFeatures(), m.opts.features)
 	for i := range all {

@@ -109,7 +109,7 @@ var reasons = map[string]string{
 	"it passes within seconds, or becomes no_holder or no_leader":                     "holder_paused holder_silent no_majority",
 	"its advice is to wait, or to repair a host, a network or the chain": "management_stopped leader_flapping " +
 		"finalizer_went_back finalizer_unchecked member_deaf no_standby slots_not_counted " +
-		"outside_disagrees log_stuck reader_behind chain_stands crash_loop",
+		"outside_disagrees log_stuck reader_behind chain_stands crash_loop work_hangs",
 	"its command changes no setting, file or data": "members_without_vote removed_member_runs feature_stopped plan_late " +
 		"backup_old verify_old",
 	"it needs hosts that are restored from images; the episodes follow its hint when it comes": "histories_differ",

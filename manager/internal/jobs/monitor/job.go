@@ -16,6 +16,8 @@ import (
 const (
 	// maxStartDelay is how long a due run may wait to start. It outlasts a failover and most node restarts.
 	maxStartDelay = 5 * time.Minute
+	// maxOverrun is how long after its timeout an attempt may still be stopping.
+	maxOverrun = 30 * time.Second
 	// maxPostponement is how long beyond its period a job may keep postponing a run. After a manual reward claim, a
 	// daily claim job legitimately does so for a day.
 	maxPostponement = time.Hour
@@ -64,6 +66,22 @@ func (j job) checkFailures() {
 	}
 	if j.Succeeded != 0 {
 		d.Detail("; its last success was %s ago", ageText(j.snapshot, j.Succeeded))
+	}
+}
+
+// checkOverrun reports an attempt that its member has failed to stop. An older release waits for it forever.
+func (j job) checkOverrun() {
+	if j.Firing == nil || j.snapshot.Leaderless() {
+		return
+	}
+	timeout := time.Duration(j.Spec.Timeout) * time.Millisecond
+	for _, p := range j.Firing.Pieces {
+		if a := p.Attempt; a != nil && age(j.snapshot, a.Started) > timeout+maxOverrun {
+			j.add(wire.AlertJobStuck, "job %s has outlasted its timeout", j.Spec.ID).
+				Detail(" of %s on %s", meter.FormatDuration(timeout), a.On.Member).
+				Since(a.Started).Severity(wire.Warning)
+			return
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ func Rule() status.Rule { return status.Rule{Check: check} }
 func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Jobs)) {
 		j := job{Job: s.State.Jobs[id], snapshot: s, alerts: alerts}
+		j.checkOverrun()
 		j.checkTransaction()
 		j.checkInDoubt()
 		switch {

@@ -78,7 +78,7 @@ func skip(j *fsm.Job, n, attempts int, d time.Duration) {
 // follow makes j a range that follows the chain, and is running.
 func follow(j *fsm.Job, lag uint32) {
 	j.Spec.When, j.Due, j.Spec.Range, j.Cursor = fsm.JobSchedule{}, 0, fsm.RangeSpec{Piece: 100, Parallel: 1}, testLIB-lag
-	j.Firing = &fsm.Firing{Started: ago(time.Second), Attempts: 1, Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1}}}}
+	j.Firing = &fsm.Firing{Started: ago(time.Second), Attempts: 1, Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1, Started: ago(time.Second)}}}}
 }
 
 func fail(j *fsm.Job) {
@@ -92,8 +92,14 @@ func fail(j *fsm.Job) {
 func sign(j *fsm.Job, expired time.Duration) {
 	j.Firing = &fsm.Firing{
 		Started: ago(expired + time.Minute), Attempts: 1, Tx: &fsm.Transaction{ID: "8f1c", Expires: ago(expired)},
-		Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1}}},
+		Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1, Started: ago(time.Second)}}},
 	}
+}
+
+// runFor gives j an attempt that began d ago.
+func runFor(j *fsm.Job, d time.Duration) {
+	attempt := &fsm.Attempt{ID: 1, On: fsm.Runner{Member: "m2"}, Started: ago(d)}
+	j.Firing = &fsm.Firing{Started: ago(d), Attempts: 1, Pieces: []fsm.Piece{{Attempt: attempt}}}
 }
 
 func addItems(j *fsm.Job, n, nameSize int) {
@@ -116,6 +122,10 @@ var ruleCases = []struct {
 	{"failing", func(_ snapshot, j jobState) { fail(j) },
 		"warning job_failing: job feed is failing: 100%s down; 2 runs have failed; its last success was 29 s ago"},
 	{"failing, but disabled", func(_ snapshot, j jobState) { fail(j); j.Disabled = true }, ""},
+
+	{"an attempt that is being stopped", func(_ snapshot, j jobState) { runFor(j, 70*time.Second) }, ""},
+	{"an attempt that does not stop", func(_ snapshot, j jobState) { runFor(j, 2*time.Minute) },
+		"warning job_stuck: job feed has outlasted its timeout of "},
 
 	{"no member for a minute", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(time.Minute) }, ""},
 	{"no member for long", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(6 * time.Minute) },
