@@ -85,20 +85,24 @@ func (c *cutOffLeader) plan(s *fsm.State) (targets []string, reason string) {
 	if c.unusedLeases(s) >= maxUnusedLeases {
 		return []string{""}, "the holders' extensions do not reach this member"
 	}
-	if !vacant(s, slotAt(now)) || now.Sub(timeOf(s.Lease.Last)) < cutOffTenure || waitsOnPurpose(s, peers, c.decision.Load(), now) {
+	unheld := vacant(s, slotAt(now)) && now.Sub(timeOf(s.Lease.Last)) >= cutOffTenure
+	if !unheld && !c.holderJustFailed(s, now) {
+		return nil, ""
+	}
+	if waitsOnPurpose(s, peers, c.decision.Load(), now) {
 		return nil, ""
 	}
 	tenure := now.Sub(lastChange(s)) / 4
-	missing := unreachedSigners(s, peers, c.id, now)
+	missing := unreachedSigners(s, peers, c.id)
 	if len(missing) == 0 || waited < min(tenure, maxCutOffTenure) {
 		return nil, ""
 	}
 	targets = missing
 	mayRun := func(id string) bool { return peers[id].Alive || peers[id].Listed }
-	if slices.ContainsFunc(missing, mayRun) || led >= maxHopelessTenure {
+	if slices.ContainsFunc(missing, mayRun) || (unheld && led >= maxHopelessTenure) {
 		targets = append(targets, "")
 	}
-	return targets, "nobody can take the lease, and this member has no contact with " + missing[0]
+	return targets, "nobody produces, and this member has no contact with " + missing[0]
 }
 
 // unusedLeases counts the leases that have expired since this member became the leader, or last received an extension.
@@ -115,6 +119,23 @@ func (c *cutOffLeader) unusedLeases(s *fsm.State) int {
 		count++
 	}
 	return count
+}
+
+// holderJustFailed reports whether this leader has just granted the lease to a member that had released it moments
+// before. A member whose signer is dead looks fit, so it keeps getting the lease if no other member does.
+func (c *cutOffLeader) holderJustFailed(s *fsm.State, now time.Time) bool {
+	if s.Lease.Epoch <= c.firstEpoch || now.Sub(timeOf(s.Lease.First)) > successorCooldown {
+		return false
+	}
+	for _, l := range slices.Backward(s.Past) {
+		if !l.Released || timeOf(s.Lease.First).Sub(timeOf(l.Last)) > successorCooldown {
+			return false
+		}
+		if l.Holder == s.Lease.Holder {
+			return true
+		}
+	}
+	return false
 }
 
 // waitsOnPurpose reports whether the lease is vacant for a reason that contact with more members would not remove. That
@@ -138,9 +159,16 @@ func lastChange(s *fsm.State) time.Time {
 
 // unreachedSigners returns the other members that may sign, but whose reports do not arrive here or whose logs do not
 // advance. A member that reports a stalled disk would be no better under another leader.
-func unreachedSigners(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) []string {
+func unreachedSigners(s *fsm.State, peers map[string]health.Peer, self string) []string {
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
 		m, p := s.Members[id], peers[id]
-		return id == self || !m.MaySign() || ableToCommit(m, p, now) || (p.Alive && p.Report.Stalled)
+		if id == self || !m.MaySign() {
+			return true
+		}
+		if !p.Alive {
+			return false
+		}
+		followsLog := p.Report.Incarnation == m.Incarnation && p.Report.LogProblem == ""
+		return followsLog || p.Report.Stalled
 	})
 }

@@ -29,13 +29,20 @@ func TestWhoIsOfferedTheLeadershipDuringAnOutage(t *testing.T) {
 	stalled := reports("b", func(r *health.Report) { r.Stalled = true })
 	witness := record("b", func(m *fsm.Member) { m.Witness = true })
 	extended := func(c *scene) { c.admitted.Store(&fsm.Extend{Epoch: 8}) }
+	grantedAgain := func(c *scene) {
+		c.s.Past = []fsm.Lease{{Epoch: 6, Holder: "a", First: now - 6, Last: now - 2, Released: true}}
+		c.s.Lease = fsm.Lease{Epoch: 7, Holder: "a", Incarnation: incA, First: now - 1, Last: now + 2}
+	}
+	longAgo := func(c *scene) { c.s.Past[0].Last = now - 40 }
 	rows[string]{
+		"the holder has just failed":         {all(dead("b"), listed, grantedAgain), "[b any]"},
+		"it failed a while ago":              {all(dead("b"), listed, grantedAgain, longAgo), ""},
 		"it hears all members":               {unchanged, ""},
 		"a member may be dead":               {dead("b"), "[b]"},
 		"and has been for a minute":          {all(dead("b"), leadsSince(now-120)), "[b any]"},
 		"probes reach the silent member":     {all(dead("b"), listed), "[b any]"},
 		"a member gets no entries":           {stuck, "[b any]"},
-		"a member's disk has stalled":        {stalled, ""},
+		"a member's disk has stalled":        {all(stuck, stalled), ""},
 		"the silent member is a witness":     {all(dead("b"), witness), ""},
 		"the leader is new":                  {all(dead("b"), leadsSince(now-2)), ""},
 		"the lease is held":                  {all(dead("b"), held), ""},
