@@ -57,7 +57,10 @@ func drawLastingFault(seed uint64) schedule {
 	}
 	steps := []step{fault}
 	if d.IntN(2) == 0 {
-		kind := pick(d.Rand, "kill-node", "freeze-node")
+		kind := pick(d.Rand, "kill-node", "freeze-node", "signer-dead", "behind")
+		if kind == "behind" && s.Producers == 1 {
+			kind = "kill-node"
+		}
 		for _, id := range without(nodes, survivor) {
 			steps = append(steps, step{Kind: kind, Who: id, For: forever})
 		}
@@ -122,7 +125,9 @@ func (w *world) produceDespiteFault() error {
 			return err
 		}
 		length := st.For
-		if length == forever {
+		if st.Kind == "signer-dead" { // it shows only in a window of ours, and in the next one on the next node
+			length = span(2*len(w.peers.producers)) * span(6*time.Second)
+		} else if length == forever {
 			length = 0
 		}
 		if until := time.Now().Add(time.Duration(length)); until.After(end) {
@@ -134,9 +139,18 @@ func (w *world) produceDespiteFault() error {
 		return err
 	}
 	w.note("the window that must be signed begins")
+	return w.signsNextWindow()
+}
+
+// signsNextWindow requires all blocks of the window that has just begun, under a lease that is extended.
+func (w *world) signsNextWindow() error {
 	window := chain.SlotAt(time.Now().UnixMilli())
+	epoch := w.newest().Lease.Epoch
 	if err := w.pass(7 * time.Second); err != nil {
 		return err
+	}
+	if got := w.newest().Lease.Epoch - epoch; got > 1 {
+		return fmt.Errorf("got %d new leases in one window, want at most 1; %s", got, w.leaseReason())
 	}
 	for slot := window; slot <= window.WindowLast(); slot++ {
 		if len(w.peers.by(slot)) == 0 {
@@ -176,10 +190,18 @@ func TestALeaderMakesWayForTheLastUsableNode(t *testing.T) {
 	} {
 		t.Run(fault.Kind+fault.Way, func(t *testing.T) {
 			twoNodesAndAWitness(t, "m2", func(w *world) error {
-				return errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.lasting(fault, 0), w.resumes())
+				return errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.lasting(fault, recoveryTime),
+					w.untilPosition(0), w.signsNextWindow())
 			})
 		})
 	}
+}
+
+func TestAHolderThatCannotSignMakesWayForAnUnheardMember(t *testing.T) {
+	twoNodesAndAWitness(t, "m3", func(w *world) error {
+		return errors.Join(w.lasting(step{Kind: "udp", Who: "m2"}, 0), w.lasting(step{Kind: "signer-dead", Who: "m1"}, 0),
+			w.pass(2*recoveryTime), w.signsAlone("m2"))
+	})
 }
 
 // A manager that starts after a long outage and hears nobody must rule out a recovery of the others.
