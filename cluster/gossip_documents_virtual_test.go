@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"log"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -73,4 +75,50 @@ func TestVirtualLongExplanationsArriveWholeAndNeverDelayLiveness(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// measuredNetwork records the length of the longest gossip packet.
+type measuredNetwork struct {
+	cluster.Network
+	record func(length int)
+}
+
+type measuredTransport struct {
+	memberlist.Transport
+	record func(length int)
+}
+
+func (n measuredNetwork) Gossip(bind string, l *log.Logger) (memberlist.Transport, error) {
+	t, err := n.Network.Gossip(bind, l)
+	return measuredTransport{t, n.record}, err
+}
+
+func (t measuredTransport) WriteTo(packet []byte, to string) (time.Time, error) {
+	t.record(len(packet))
+	return t.Transport.WriteTo(packet, to)
+}
+
+// memberlist packs the news of many joins into one packet.
+func TestVirtualNewsOfManyMembersFitsTheSmallestMTU(t *testing.T) {
+	const limit = 1280 - 48 // without the headers of IPv6 and UDP
+	var mu sync.Mutex
+	longest := 0
+	record := func(length int) {
+		mu.Lock()
+		defer mu.Unlock()
+		longest = max(longest, length)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w := makeWorld(0)
+		w.prepare = func(c *cluster.Config) {
+			c.Network = measuredNetwork{c.Network, record}
+			c.GossipKeys = [][]byte{make([]byte, 32)}
+		}
+		if err := errors.Join(w.grow(11), w.close()); err != nil {
+			t.Error(err)
+		}
+	})
+	if longest > limit {
+		t.Errorf("got a packet of %d bytes, want at most %d", longest, limit)
+	}
 }
