@@ -235,7 +235,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 		}
 		if _, err := io.ReadFull(file, rest[:n]); err != nil {
 			if errors.Is(err, syscall.EIO) {
-				err = fmt.Errorf("%w: %w", Unreadable, err)
+				err = fmt.Errorf("%w: %w", meaningOfEIO(file), err)
 			}
 			return nil, err
 		}
@@ -385,6 +385,8 @@ func (f *folder) diagnose(err error) diagnosis {
 		return diagnosis{code: TooBig}
 	case errors.Is(err, Unreadable):
 		return diagnosis{code: Unreadable}
+	case errors.Is(err, Lost):
+		return diagnosis{code: Lost, temporary: true}
 	case errors.Is(err, fs.ErrNotExist):
 		return diagnosis{code: NotFound}
 	case errors.Is(err, fs.ErrExist):
