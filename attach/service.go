@@ -255,7 +255,8 @@ func hasOtherUsersFiles(dir string) bool {
 	return found
 }
 
-// inOtherUsersPrivateDir reports whether a path is, or is inside, another user's private file or folder.
+// inOtherUsersPrivateDir reports whether a path is, or is inside, another user's private file or folder. On error a
+// folder does not count, so the service gets no capability for it.
 func inOtherUsersPrivateDir(path string) bool {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if info, err := os.Stat(path); err == nil && info.Mode()&0o005 != 0o005 {
@@ -320,7 +321,8 @@ func (s *System) checkUser(ctx context.Context, uid, gid int) error {
 	return nil
 }
 
-// idExists reports whether a user or group exists. It uses getent, which also queries directory services.
+// idExists reports whether a user or group exists. It uses getent, which also queries directory services. On error it
+// returns false, so that no unit names an id that systemd may not find.
 func (s *System) idExists(ctx context.Context, database string, id int) bool {
 	if id == 0 {
 		return true

@@ -332,7 +332,8 @@ func (s *sweep) markRoot(ctx context.Context, m root) error {
 	return nil
 }
 
-// delete removes an object of a backup and counts it, or records the error.
+// delete removes an object of a backup and counts it, or records the error. On error the object stays for the next
+// sweep.
 func (s *sweep) delete(ctx context.Context, name, id string, size int64, count *int) bool {
 	err := s.r.store.Delete(ctx, name)
 	s.mu.Lock()

@@ -134,7 +134,8 @@ func newestTime(list []node.SnapshotFile) time.Time {
 	return time.Time{}
 }
 
-// mayStillFinish reports whether nodeos may still finish a partial snapshot. nodeos never removes a failed one.
+// mayStillFinish reports whether nodeos may still finish a partial snapshot. nodeos never removes a failed one. On
+// error it returns false: nodeos has usually just renamed the file.
 func (b *backups) mayStillFinish(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && (awaitsFinality(path) || time.Since(info.ModTime()) < b.cfg().Backup.SnapshotTimeout.D())

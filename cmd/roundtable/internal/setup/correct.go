@@ -168,6 +168,8 @@ func hasBootstrapped(home string) bool {
 	return slices.ContainsFunc(bootstrapJournals, func(name string) bool { return exists(home, name) })
 }
 
+// exists reports whether a home has an entry. On error it returns false: the home is then inaccessible, and the
+// command's writes fail too.
 func exists(home, name string) bool {
 	_, err := os.Lstat(filepath.Join(home, name))
 	return err == nil

@@ -171,7 +171,8 @@ func keyFiles(jobs string, requested []string) (found []string) {
 }
 
 // isKeyFile reports whether a file parses as a key file, or has a line that is a private key of any kind. A program or
-// configuration with an embedded key does not count.
+// configuration with an embedded key does not count. On error it returns false: a command runs as the manager's user,
+// and could not read the file either.
 func isKeyFile(path string) bool {
 	text, _ := secrets.ReadFile(path)
 	if _, err := gate.ParseKeys([]byte(text)); err == nil {

@@ -79,6 +79,7 @@ func (m *Mover) unneededSnapshots(list []node.SnapshotFile, keep int) []node.Sna
 }
 
 // SurplusBytes returns the space that ExpireSnapshots(1) would free. A snapshot that has another hard link frees none.
+// On error a file frees none either.
 func (m *Mover) SurplusBytes() (bytes int64) {
 	for _, f := range m.surplusSnapshots(1) {
 		var st syscall.Stat_t
