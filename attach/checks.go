@@ -276,7 +276,7 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 		return nil
 	}
 	setup := now.setup
-	required := m.requiredKeys(ctx, now, setup.accounts)
+	required, unanswered := m.requiredKeys(ctx, now, setup.accounts)
 	signsWith := func(key string) bool {
 		isRequired := slices.ContainsFunc(required, func(p node.Producer) bool {
 			return slices.ContainsFunc(p.Keys, func(listed string) bool { return canonicalKey(listed) == key })
@@ -288,6 +288,12 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 	}
 	if now.schedules == nil && m.oldSigns {
 		return m.cannotTell(now, "which keys the chain requires, because this member's node does not answer", repairNodeHint)
+	}
+	if unanswered != nil && m.oldSigns {
+		question := fmt.Sprintf("which keys are registered (%v)", unanswered)
+		if err := m.cannotTell(now, question, repairNodeHint); err != nil {
+			return err
+		}
 	}
 	for _, producer := range required {
 		switch {
@@ -303,7 +309,8 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 }
 
 // requiredKeys returns the accounts' entries in the schedules, and the registrations of those that are in none.
-func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string) (all []node.Producer) {
+// With an error, it returns those that it could read.
+func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string) (all []node.Producer, failure error) {
 	for _, account := range accounts {
 		scheduled := entries(now.schedules, []string{account})
 		for _, e := range scheduled {
@@ -313,12 +320,15 @@ func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string)
 			continue
 		}
 		// A chain without a system contract has no registrations.
-		registered, _ := query(ctx, m.host, now.api, func(api nodeAPI, ctx context.Context) ([]node.Producer, error) {
-			return registrations(ctx, api, []string{account}), nil
+		registered, err := query(ctx, m.host, now.api, func(api nodeAPI, ctx context.Context) ([]node.Producer, error) {
+			return registrations(ctx, api, []string{account})
 		})
+		if err != nil {
+			failure = err
+		}
 		all = append(all, registered...)
 	}
-	return all
+	return all, failure
 }
 
 // checkSigner makes sure that production is still where the move expects it.

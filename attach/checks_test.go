@@ -124,6 +124,17 @@ func TestDetachRefusesIfItCannotCheckTheKeys(t *testing.T) {
 	})
 }
 
+func TestDetachDoesNotTakeAnUnansweredQueryForNoRegistration(t *testing.T) {
+	model(t, setup{Peer: true}, 0, func(w *world) {
+		w.expect(w.attach(fault{}), true, "")
+		w.do(func() {
+			w.schedule = []string{"other1", "other2", "other3"}
+			w.tableErr = context.DeadlineExceeded
+		})
+		w.expect(w.detach(fault{}), false, "cannot tell which keys are registered")
+	})
+}
+
 func TestAUnitThatCannotBeReadIsNotTakenForHarmless(t *testing.T) {
 	for at := 1; at <= 6; at++ {
 		model(t, setup{Unit: true, OneStart: "--delete-all-blocks"}, 0, func(w *world) {

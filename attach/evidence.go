@@ -92,7 +92,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 		e.maybeSavanna = !noAPI(err)
 	}
 	if len(entries(e.schedules, e.accounts)) == 0 {
-		p.registered = registrations(ctx, c, e.accounts)
+		p.registered, _ = registrations(ctx, c, e.accounts) // on error, e.registered stays unknown
 		return round, nil
 	}
 	block, signed := lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window))
@@ -121,15 +121,15 @@ func lastBlock(
 }
 
 // registrations returns the accounts' rows in the system contract's producers table, or nil if any is missing.
-func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer) {
+func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer, err error) {
 	for _, account := range accounts {
 		registered, found, err := c.Registration(ctx, account)
 		if err != nil || !found {
-			return nil
+			return nil, err
 		}
 		all = append(all, registered)
 	}
-	return all
+	return all, nil
 }
 
 // log returns the tail of the old node's log file or journal. It is empty if the node logs elsewhere.

@@ -412,7 +412,8 @@ func (a modelAPI) Schedule(context.Context) (s node.Schedules, err error) {
 }
 
 func (a modelAPI) Registration(context.Context, string) (p node.Producer, found bool, err error) {
-	return p, false, nil
+	a.locked(func() { err = a.tableErr })
+	return p, false, err
 }
 
 // Connections lists the relay, and another member that has dialed this host.

@@ -86,6 +86,7 @@ type world struct {
 	wanted   bool // the old node's supervisor is to keep it running
 	retry    time.Time
 	reserved *session
+	tableErr error // what a query of the producers table fails with
 
 	managerUp, managerEnd time.Time // zero: no manager; not stopping
 	votesFrom             time.Time // a new member gets its vote only once its manager answers
