@@ -72,7 +72,8 @@ func (d diskSpace) checkPlacement(staging string) error {
 	}
 	size := func(name string) int64 { return nodedata.SizeOf(filepath.Join(staging, name)) }
 	var strides int64
-	for _, path := range d.paths.StagedStrides(staging) {
+	files, _ := d.paths.StagedStrides(staging) // the swap meets the same error, and reports it
+	for _, path := range files {
 		strides += nodedata.SizeOf(path)
 	}
 	l := d.paths.Layout()

@@ -201,3 +201,15 @@ func TestARollbackWaitsForUnreadablePreviousData(t *testing.T) {
 		t.Errorf("got the block log %q, want %q", got, want)
 	}
 }
+
+func TestAnUnreadableFolderOfStridesIsNotTakenForAnEmptyOne(t *testing.T) {
+	r := newRecorder(t)
+	r.put("restore/x/blocks/blocks.log")
+	staging := r.paths.Data("restore/x")
+	r.must(r.arrangeStrides(staging))
+	retained := filepath.Join(staging, retainedFolder)
+	r.must(os.Symlink(retained, retained)) // a loop, so that every access fails
+	if err := r.arrangeStrides(staging); err == nil {
+		t.Error("the strides were arranged without those in the unreadable folder, want an error")
+	}
+}

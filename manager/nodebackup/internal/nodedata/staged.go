@@ -1,6 +1,8 @@
 package nodedata
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,9 +19,12 @@ var (
 )
 
 // matchingFiles lists the files in some subfolders of staging whose names match a pattern.
-func matchingFiles(staging string, folders []string, pattern *regexp.Regexp) (paths []string) {
+func matchingFiles(staging string, folders []string, pattern *regexp.Regexp) (paths []string, err error) {
 	for _, folder := range folders {
-		entries, _ := os.ReadDir(filepath.Join(staging, folder)) // it need not exist
+		entries, err := os.ReadDir(filepath.Join(staging, folder))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
 		for _, e := range entries {
 			path := filepath.Join(staging, folder, e.Name())
 			if pattern.MatchString(e.Name()) && !slices.Contains(paths, path) {
@@ -27,11 +32,11 @@ func matchingFiles(staging string, folders []string, pattern *regexp.Regexp) (pa
 			}
 		}
 	}
-	return paths
+	return paths, nil
 }
 
 // StagedStrides lists the files of the block log's strides in new data. Archived strides are not among them.
-func (p Paths) StagedStrides(staging string) []string {
+func (p Paths) StagedStrides(staging string) ([]string, error) {
 	own := filepath.Base(p.Dirs().RetainedBlocks)
 	folders := []string{"blocks", retainedFolder, filepath.Join("blocks", retainedFolder), filepath.Join("blocks", own)}
 	return matchingFiles(staging, folders, blockStride)
@@ -44,13 +49,20 @@ func (m *Mover) arrangeStrides(staging string) error {
 	if folders[retainedFolder] != "" {
 		to = retainedFolder
 	}
-	if err := m.gather(m.paths.StagedStrides(staging), filepath.Join(staging, to)); err != nil {
+	blocks, err := m.paths.StagedStrides(staging)
+	if err != nil {
+		return err
+	}
+	if err := m.gather(blocks, filepath.Join(staging, to)); err != nil {
 		return err
 	}
 	if folders[retainedHistoryFolder] == "" {
 		return nil
 	}
-	history := matchingFiles(staging, []string{"state-history", "state-history/retained"}, historyStride)
+	history, err := matchingFiles(staging, []string{"state-history", "state-history/retained"}, historyStride)
+	if err != nil {
+		return err
+	}
 	return m.gather(history, filepath.Join(staging, retainedHistoryFolder))
 }
 
