@@ -130,7 +130,8 @@ func (b *backups) trialFolder(id string) string {
 	return filepath.Join(b.cfg().Backup.Scratch, "roundtable-trial-"+id)
 }
 
-// stateMB returns the state database size that the restored data needs.
+// stateMB returns the state database size that the restored data needs. On error the configured size applies, and
+// nodeos reports a state that it cannot open.
 func (b *backups) stateMB(data string) int {
 	sizeMB, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0 means nodeos' default
 	if info, err := os.Stat(filepath.Join(data, "state", "shared_memory.bin")); err == nil {

@@ -64,7 +64,8 @@ const downloadFolder = "download"
 // redacted returns a file name or URL with its secrets removed.
 func redacted(name string) string { return source.Label(name) }
 
-// fileVersion returns a text that changes when a file is written or replaced, or "" if name is not a file.
+// fileVersion returns a text that changes when a file is written or replaced, or "" if name is not a file. On error it
+// returns "" too, and opening the file reports why.
 func fileVersion(name string) string {
 	info, err := os.Stat(name)
 	if err != nil {

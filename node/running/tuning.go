@@ -76,7 +76,8 @@ func limits(table string) map[string]string {
 	return all
 }
 
-// numaPolicy reads only the first mapping, because the kernel walks every page of each mapping it reports.
+// numaPolicy reads only the first mapping, because the kernel walks every page of each mapping it reports. On error it
+// returns "", as for a kernel without NUMA.
 func (p Proc) numaPolicy(pid int) string {
 	f, err := os.Open(p.path(pid, "numa_maps"))
 	if err != nil {

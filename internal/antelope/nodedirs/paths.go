@@ -22,7 +22,8 @@ func Within(path, dir string) bool {
 func Resolve(path string) string { return fsutil.Resolve(path) }
 
 // Linked returns the folders reached through symbolic links in dir: each link to a folder, and the folder of each chain
-// file that is a link, such as a blocks.log on another disk.
+// file that is a link, such as a blocks.log on another disk. On error a link is left out, since nodeos could not follow
+// it either.
 func Linked(dir string) []string {
 	var all []string
 	entries, _ := os.ReadDir(dir) // it need not exist

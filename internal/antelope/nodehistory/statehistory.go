@@ -127,7 +127,8 @@ func (l logFile) lastEntry() (last entry, ok bool) {
 	return last, ok
 }
 
-// lastIndexed returns the position of the last complete entry in the index, or 0 if there is none.
+// lastIndexed returns the position of the last complete entry in the index, or 0 if there is none. On error it returns
+// 0 too, so the log itself is read from its start.
 func (l logFile) lastIndexed() int64 {
 	index, err := os.Open(strings.TrimSuffix(l.Name(), ".log") + ".index")
 	if err != nil {

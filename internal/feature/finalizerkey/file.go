@@ -76,7 +76,8 @@ func Generate(home string) error {
 	return write(path, []byte(start+key.Provider()+"\n"))
 }
 
-// Generated returns the key that was generated for a home, if any.
+// Generated returns the key that was generated for a home, if any. On error there is none: the manager then still
+// refuses a template that drops a key in use.
 func Generated(home string) (p Public, ok bool) {
 	text, err := os.ReadFile(filepath.Join(home, publicFile))
 	ok = err == nil && json.Unmarshal(text, &p) == nil && p.Key != ""

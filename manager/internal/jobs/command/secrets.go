@@ -53,7 +53,8 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-// secretsInValue returns value and the possible secrets within it, or nil if it is a path on this host.
+// secretsInValue returns value and the possible secrets within it, or nil if it is a path on this host. On error the
+// value counts as a secret.
 func secretsInValue(value string) []string {
 	if path, _, _ := strings.Cut(value, ":"); filepath.IsAbs(path) {
 		if ownMounts().ShareOf(path) != "" {

@@ -142,7 +142,8 @@ func (p Paths) mayBeRunning(tag string) bool {
 	return err != nil || filepath.Base(target) == tag
 }
 
-// UpgradeFolders lists the pre-upgrade snapshot folders, one per version, most recently written first.
+// UpgradeFolders lists the pre-upgrade snapshot folders, one per version, most recently written first. On error a
+// folder is left out, so it is neither used nor deleted.
 func (p Paths) UpgradeFolders() []string {
 	var dirs []string
 	written := map[string]int64{}

@@ -68,7 +68,8 @@ func (f Folder) size(number uint64) (int64, error) {
 	return info.Size(), nil
 }
 
-// linked returns the piece number that the link points to, or 0 if there is no link.
+// linked returns the piece number that the link points to, or 0 if there is no link. On error it returns 0 too: a new
+// piece is still numbered after all that exist, and never replaces one.
 func (f Folder) linked() uint64 {
 	target, _ := os.Readlink(f.Link())
 	return pieceNumber(target)
