@@ -71,6 +71,9 @@ func Damages(err error) (all []*Damage) {
 	case interface{ Unwrap() error }:
 		return Damages(e.Unwrap())
 	}
+	if d, ok := errors.AsType[*Damage](err); ok { // a worker's failure stands for one
+		return []*Damage{d}
+	}
 	return nil
 }
 
