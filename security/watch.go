@@ -26,10 +26,10 @@ func (k *CertManager) Run(ctx context.Context) error {
 	var retry <-chan time.Time // set while the files are unusable
 	failedReloads := 0
 	for {
-		next.Reset(max(r.at.Sub(k.cfg.Now()), 0))
+		next.Reset(min(max(r.at.Sub(k.cfg.Now()), 0), clockCheckInterval))
 		select {
 		case <-next.C:
-			r = k.renewIfDue(ctx, r)
+			r = k.renewIfDue(ctx, k.followClock(r))
 			continue
 		case <-k.hostsChanged:
 			r = k.scheduleRenewal(renewal{})

@@ -20,6 +20,26 @@ const notValidYet = "the certificate is not valid yet, so this clock is behind o
 var errIssuerBehind = errors.New("security: the issued certificate is dated before this member joined: " +
 	"check the clock of the member that has the CA key")
 
+// clockCheckInterval is how soon a correction of the clock or of the admission time is noticed. Neither wakes a timer.
+const clockCheckInterval = 5 * time.Second
+
+// followClock adapts a scheduled renewal to the present clock.
+func (k *CertManager) followClock(r renewal) renewal {
+	fresh := k.scheduleRenewal(renewal{})
+	if r.failures == 0 {
+		return fresh
+	}
+	now := k.cfg.Now()
+	if now.Before(fresh.at) { // only a wrong clock made the failed renewal due
+		k.clearProblem()
+		return fresh
+	}
+	if r.at.Sub(now) > 2*maxRetryDelay { // a clock that was ahead has scheduled the retry
+		return fresh
+	}
+	return r
+}
+
 // isMisdated reports whether other members refuse a certificate of ours for its issue date.
 func (k *CertManager) isMisdated(c *x509.Certificate, now time.Time) bool {
 	return now.Before(c.NotBefore) || k.predatesAdmission(c, now)

@@ -3,6 +3,8 @@ package security
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,5 +86,36 @@ func TestAMemberWithoutTheCAKeyConnectsAfterAllClocksWereAhead(t *testing.T) {
 	presented := &credentials{pair: *must(k.Client("m1").GetClientCertificate(nil))(t), pool: k.loaded.Load().pool}
 	if err := presented.check("m2", time.Now()); err != nil {
 		t.Errorf("m2 presents a certificate that the others refuse: %v", err)
+	}
+}
+
+// A host often boots with a wrong clock, which NTP corrects while the manager runs.
+func TestAClockThatIsCorrectedWhileRunningLeavesNoProblem(t *testing.T) {
+	for name, c := range map[string]struct {
+		offset time.Duration
+		renew  bool
+	}{
+		"it was ahead":                      {offset: year, renew: true},
+		"it was behind, and renewal is off": {offset: -24 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var offset atomic.Int64
+			offset.Store(int64(c.offset))
+			now := func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+			f := founder(t, must(NewCA("t", time.Now().Add(-year)))(t), "m1", MemberLife)
+			k := must(Open(Config{Files: f, Member: "m1", Renew: c.renew, Now: now}))(t)
+			run(t, k)
+			poll.True(t, patience, "an attempt to renew", func() bool {
+				s := k.Status()
+				return s.Renewed > 0 || strings.Contains(s.Problem, errNotRenewed.Error())
+			})
+			time.Sleep(time.Second) // the events of the renewed files must not be what wakes the manager
+			offset.Store(0)
+			poll.True(t, patience, "a certificate of today, and no problem", func() bool {
+				s := k.Status()
+				return time.Since(s.NotBefore).Abs() < time.Hour && s.Problem == ""
+			})
+		})
 	}
 }
