@@ -67,7 +67,20 @@ func (l *planner) ranAheadOfTime(j fsm.Job) bool {
 	for _, former := range j.Former {
 		fired = max(fired, former.Fired)
 	}
-	return fired > l.millis() && slices.ContainsFunc(j.Results, func(r fsm.JobResult) bool {
-		return r.Ended > l.millis() && (r.Outcome != fsm.JobSkipped || r.Attempts > 0)
-	})
+	if fired <= l.millis() {
+		return false
+	}
+	endedAhead := func(r fsm.JobResult) bool { return r.Ended > l.millis() && mayHaveHadEffect(r) }
+	if slices.ContainsFunc(j.Results, endedAhead) {
+		return true
+	}
+	// The last scheduled run was for that due time, even if a correct clock has dated its end.
+	for _, r := range slices.Backward(j.Results) {
+		if r.Trigger == fsm.TriggerSchedule {
+			return mayHaveHadEffect(r)
+		}
+	}
+	return true // later results have displaced it
 }
+
+func mayHaveHadEffect(r fsm.JobResult) bool { return r.Outcome != fsm.JobSkipped || r.Attempts > 0 }

@@ -128,3 +128,22 @@ func TestAClockThatIsAheadExpiresNoItem(t *testing.T) {
 		t.Errorf("got %d items after their expiry, want 0", got)
 	}
 }
+
+func TestACronJobIsNotRepeatedIfTheClockGoesBackDuringItsRun(t *testing.T) {
+	for _, ahead := range []time.Duration{30 * time.Second, time.Hour} {
+		b := newClockBench(t, fsm.JobSchedule{Cron: "0 0 * * *"})
+		midnight := time.UnixMilli(b.job().Due)
+		b.pass(midnight.Sub(b.now))
+		b.settle()
+		if b.job().Firing == nil {
+			t.Fatal("got no run at midnight, want one")
+		}
+		b.now = midnight.Add(-ahead)
+		b.end(fsm.EndFinal)
+		b.step(0)
+		b.step(ahead)
+		if len(b.runs) != 0 {
+			t.Errorf("the clock was %v ahead: got %d more runs for the same midnight, want 0", ahead, len(b.runs))
+		}
+	}
+}
