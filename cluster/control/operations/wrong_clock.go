@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -70,10 +71,34 @@ func planSafeRetention(s *fsm.State, peers map[string]health.Peer, repository st
 ) []fsm.ExpireBackup {
 	corrected := *s
 	corrected.Backups = s.CorrectedBackups(now.UnixMilli())
-	list := planRetention(&corrected, repository, expired, chaintime.Reached(s, peers, now))
+	expiredSafely := func(repository string, all []fsm.Backup, reached time.Time) []string {
+		return sparingKept(all, expired(repository, slices.Clone(all), reached), expired(repository, slices.Clone(all), now))
+	}
+	list := planRetention(&corrected, repository, expiredSafely, chaintime.Reached(s, peers, now))
 	// The state machine goes by the stored dates, so these wait until timeCorrector has been at work.
 	return slices.DeleteFunc(list, func(e fsm.ExpireBackup) bool {
 		stored := s.Backups[e.ID]
 		return stored != corrected.Backups[e.ID] || s.Newest(stored)
 	})
+}
+
+// sparingKept returns the backups that have expired both by the chain's time and by the clock. By an earlier time, more
+// backups count as recent, and a size limit then displaces old ones that the rules keep. In place of those, it returns
+// the oldest of the others that have expired by the clock.
+func sparingKept(all []fsm.Backup, byChain, byClock []string) (gone []string) {
+	var spare []fsm.Backup
+	for _, b := range all {
+		switch {
+		case !slices.Contains(byClock, b.ID):
+		case slices.Contains(byChain, b.ID):
+			gone = append(gone, b.ID)
+		default:
+			spare = append(spare, b)
+		}
+	}
+	if exceedsLimit := len(gone) < len(byChain); !exceedsLimit || len(spare) == 0 {
+		return gone
+	}
+	oldest := slices.MinFunc(spare, func(a, b fsm.Backup) int { return cmp.Compare(a.Created, b.Created) })
+	return append(gone, oldest.ID)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	repository "roundtable/backup"
 	"roundtable/chain"
 	"roundtable/fsm"
 )
@@ -87,5 +88,32 @@ func TestAPlanFollowsTheClockBackAndReturnsWithIt(t *testing.T) {
 		if got := dueAt(now); got.UnixMilli() != due {
 			t.Errorf("%s: after the clock returned, the plan is due at %v, want %v", name, got, time.UnixMilli(due))
 		}
+	}
+}
+
+func TestAStalledChainCostsNoMonthlyBackupUnderASizeLimit(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Date(2030, 3, 20, 0, 0, 0, 0, time.UTC)
+	policy := repository.Policy{Within: day, Monthly: 2, Bytes: 3}
+	expired := func(_ string, list []fsm.Backup, at time.Time) []string {
+		var all []repository.Kept
+		for _, b := range list {
+			all = append(all, repository.Kept{ID: b.ID, Created: b.Created, Stored: 1})
+		}
+		return policy.Expired(all, at)
+	}
+	s, peers := world()
+	for id, p := range peers {
+		p.Report.Head.Slot = chain.SlotAt(now.Add(-5 * day).UnixMilli())
+		peers[id] = p
+	}
+	s.Backups = map[string]fsm.Backup{}
+	for id, age := range map[string]time.Duration{"monthly": 30 * day, "a": 4 * day, "b": 3 * day, "c": 0} {
+		made := now.Add(-age).UnixMilli()
+		s.Backups[id] = fsm.Backup{ID: id, Repository: "main", State: fsm.BackupDone, Created: made, Ended: made}
+	}
+	got := planSafeRetention(s, peers, "main", expired, now)
+	if len(got) != 1 || got[0].ID != "a" {
+		t.Errorf("got %+v, want only a to expire", got)
 	}
 }
