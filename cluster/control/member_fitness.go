@@ -256,7 +256,9 @@ func predatesRelease(s *fsm.State, id string, r health.Report) bool {
 			return false
 		}
 		releasedAtOnce := l.Last < l.First // so no report has named its epoch
-		return r.Epoch == l.Epoch || (releasedAtOnce && r.At <= lastReleaseAt(s, id))
+		// A live member's report is only seconds old. One that seems older comes from a clock that was set back.
+		lead := time.Duration(lastReleaseAt(s, id)-r.At) * time.Millisecond
+		return r.Epoch == l.Epoch || (releasedAtOnce && lead >= 0 && lead <= successorCooldown)
 	}
 	return false
 }
