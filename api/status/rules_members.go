@@ -32,7 +32,8 @@ func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 		if s.receivesNoGossip(id) {
 			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
 				Detail(", so it cannot be the leader or assess the other members").
-				Detail(": open that port for UDP and TCP, or correct manager.advertise").Member(id)
+				Detail(": open that port for UDP and TCP, on the other hosts too, or correct manager.advertise").
+				Member(id)
 		}
 	}
 }
@@ -86,6 +87,7 @@ func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down
 	if slices.ContainsFunc(down, s.runsUnheard) {
 		state = "are heard here"
 	}
+	unheard := 0
 	for _, m := range members {
 		if m.Suffrage == "nonvoter" || m.Suffrage == "none" {
 			continue
@@ -96,11 +98,13 @@ func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down
 			state, planned = "are alive and keeping up with the raft log", false
 		case !slices.Contains(down, m.ID):
 			working++
+		case s.runsUnheard(m.ID):
+			unheard++
 		}
 	}
 	switch majority := voters/2 + 1; {
 	case s.Leaderless() || working == voters || working > majority:
-	case working == majority:
+	case working+unheard >= majority: // raft needs no reports
 		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members %s", working, voters, state).
 			Detail(": one more loss stops the cluster").Planned(planned)
 	default:

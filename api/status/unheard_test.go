@@ -58,3 +58,22 @@ func TestAVacantLeaseNamesTheUnheardMember(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnheardVoterCountsForTheMajority(t *testing.T) {
+	for name, c := range map[string]struct {
+		runs bool
+		want string
+	}{
+		"it runs":    {true, "2 of 4 members are heard here: one more loss"},
+		"it is dead": {false, "2 of 4 members are alive, which is not a majority"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.silentFor(time.Minute, "c", false)
+			f.silentFor(time.Minute, "b", c.runs)
+			if got := fmt.Sprintf("%+v", f.alerts()); !strings.Contains(got, c.want) {
+				t.Errorf("got %s, want %q in it", got, c.want)
+			}
+		})
+	}
+}
