@@ -39,7 +39,8 @@ func (s *Snapshot) checkLogs(alerts *Alerts) {
 	s.checkHistoryConflict(alerts)
 	for _, id := range s.State.MemberIDs() {
 		if problem := s.logProblem(id); problem != "" && s.Peers[id].Report.DisagreesWith == "" {
-			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).Member(id)
+			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).
+				optionalDetail("; ", s.wrongClockText(id)).Member(id)
 		}
 	}
 }

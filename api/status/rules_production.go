@@ -32,7 +32,8 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	}
 	if !s.checkElections(alerts) && s.Leaderless() && !s.quorumLost() {
 		alerts.Add(wire.AlertNoLeader, "no raft leader is known here").
-			Detail(": nothing can be changed until a majority of the members reach each other")
+			Detail(": nothing can be changed until a majority of the members reach each other").
+			optionalDetail("; ", s.wrongClockText(s.Self))
 	}
 	if s.Held() {
 		s.checkHolder(alerts)
