@@ -16,6 +16,7 @@ var strictParser = regexp.MustCompile(`pem\.Decode\(|AppendCertsFromPEM\(|X509Ke
 
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
+	"api/join_repeat.go":                      "a request comes from a program",
 	"attach/guard.go":                         "the guard file is ours",
 	"attach/keys.go":                          "gate.ParseKeys decodes",
 	"attach/record.go":                        "the record is ours",
