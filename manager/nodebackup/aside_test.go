@@ -290,6 +290,21 @@ func TestADirtyStateWithoutBlocksIsNoData(t *testing.T) {
 	}
 }
 
+// A node that keeps no block log has only its state, which another version may load with the same fork_db.dat.
+func TestStartingAfreshKeepsAStateThatIsNotDirty(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	_, oneOffArgs := splitOneOffs([]string{"--genesis-json", "genesis.json"})
+	d.starter.rememberOneOffs(oneOffArgs)
+	d.put("state/shared_memory.bin", "clean")
+	d.Rescue(node.Exit{Cause: node.CauseReplayRequired, Code: 254})
+	d.data.PruneExpired(t.Context())
+	kept, _ := filepath.Glob(d.paths.Data(nodedata.AsideFolder, "*", "state", "shared_memory.bin"))
+	if len(kept) != 1 {
+		t.Errorf("got the set-aside states %v, want one", kept)
+	}
+}
+
 // TestOlderSnapshotForAnOlderNodeos: a snapshot of a newer format is skipped.
 func TestOlderSnapshotForAnOlderNodeos(t *testing.T) {
 	t.Parallel()
