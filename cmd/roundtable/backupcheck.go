@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -153,6 +154,9 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	if c.readOnly {
 		v.Store = "read-only"
 	} else if err := bucket.Check(ctx); err != nil {
+		if storeAnswered(err) {
+			v.Store = "answers, but fails the test"
+		}
 		return fail(err)
 	} else {
 		v.Store = "writes, reads, lists and deletes"
@@ -173,6 +177,14 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 		v.State = "there"
 	}
 	return v
+}
+
+// storeAnswered reports whether an error proves that the store was reached.
+func storeAnswered(err error) bool {
+	answers := []store.Code{
+		store.Clock, store.NoSpace, store.Permission, store.ReadOnly, store.Replaces, store.Throttled, store.Wrong,
+	}
+	return slices.ContainsFunc(answers, func(code store.Code) bool { return errors.Is(err, code) })
 }
 
 func printChecks(w *term.Printer, views []repositoryCheck) {

@@ -140,7 +140,7 @@ func (f directRepository) run(cmd *cobra.Command, con *console, job worker.Job, 
 		}
 	})
 	if f, ok := errors.AsType[*worker.Failure](err); ok {
-		return repositoryFailure(ctx, f)
+		return repositoryFailure(ctx, job, f)
 	}
 	return err
 }
@@ -156,10 +156,13 @@ func progressText(p backup.Progress) string {
 	return text
 }
 
-func repositoryFailure(ctx context.Context, f *worker.Failure) error {
+func repositoryFailure(ctx context.Context, job worker.Job, f *worker.Failure) error {
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && job.Do == worker.DoRestore:
 		return exit.New(exit.Failed, "interrupted", "run it again: files that are already there are not fetched again")
+	case ctx.Err() != nil:
+		return exit.New(exit.Failed, "interrupted",
+			"run it again; if the repository seems to hang, test it with: roundtable backup check --url URL")
 	case f.Code == worker.CodeDamaged:
 		return exit.New(exit.Failed, f.Text, "choose another backup: roundtable backup list --url URL")
 	case f.Code == string(store.Unreachable):

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/backup/worker"
+	"roundtable/cmd/roundtable/internal/exit"
+)
+
+func TestBackupCheckTellsARefusalFromSilence(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+		_, _ = io.WriteString(w, "<Error><Code>AccessDenied</Code></Error>")
+	}))
+	defer server.Close()
+	env := filepath.Join(t.TempDir(), "s3.env")
+	writeFile(t, env, "AWS_ACCESS_KEY_ID=test-key-id\nAWS_SECRET_ACCESS_KEY=test-key-secret\n")
+	for url, want := range map[string]string{
+		"s3://bucket/repo?region=us-east-1&endpoint=" + server.URL: "store      answers, but fails the test\n",
+		"file://" + filepath.Join(t.TempDir(), "unmounted"):        "store      not reached\n",
+	} {
+		code, out, errs := command("backup", "check", "--url", url, "--env-file", env)
+		if code != exit.Failed || !strings.Contains(out, want) {
+			t.Errorf("%s: got exit code %d and %s%s, want a failure with %q", url, code, out, errs, want)
+		}
+	}
+}
+
+func TestOnlyAnInterruptedRestorePromisesToResume(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for do, want := range map[string]string{
+		worker.DoRestore: "are not fetched again",
+		worker.DoList:    "roundtable backup check",
+		worker.DoVerify:  "roundtable backup check",
+	} {
+		got, ok := errors.AsType[*exit.Error](repositoryFailure(ctx, worker.Job{Do: do}, &worker.Failure{}))
+		if !ok || !strings.Contains(got.Hint, want) {
+			t.Errorf("%s: got %#v, want %q in its hint", do, got, want)
+		}
+	}
+}
