@@ -34,11 +34,11 @@ func (c *timeCorrector) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 	clockIsTrusted := c.clockProblem() == "" && now.Sub(c.since) >= newLeaderGrace &&
 		chaintime.IsNotBehind(s, c.cluster.Peers(), now)
 	if !clockIsTrusted || s.Understood(fsm.CorrectTimes{}) != nil {
-		return timeCheckInterval, nil
+		return timeCheckInterval, nil //nolint:nilerr // the correction waits until the cluster is finalized
 	}
 	_, dryRun := s.Apply(fsm.Entry{Index: s.Index + 1, At: now.UnixMilli(), By: c.id, Command: fsm.CorrectTimes{}})
 	if nothingIsWrong := dryRun.Err != nil; nothingIsWrong {
-		return timeCheckInterval, nil
+		return timeCheckInterval, nil //nolint:nilerr // a refusal is the usual outcome
 	}
 	return timeCheckInterval, control.Propose(ctx, c.cluster, fsm.CorrectTimes{}, "")
 }
