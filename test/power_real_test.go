@@ -4,28 +4,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
-// TestPowerLossOnARealNode kills all members at once, managers and nodes, several times. Their nodes were started from a chain snapshot, so they
+// TestPowerLossOnARealNode cuts the power of all members at once, several times. Their nodes were started from a chain snapshot, so they
 // cannot replay the chain from block 1. Production must resume without help. It runs where ROUNDTABLE_TEST_NODEOS names a nodeos.
 func TestPowerLossOnARealNode(t *testing.T) {
 	nodeos := realNodeos(t)
 	for _, producers := range []int{1, 3} {
 		t.Run(fmt.Sprintf("producers=%d", producers), func(t *testing.T) {
-			b := start(t, drill.Options{Nodeos: nodeos, Producers: producers})
+			b := layOut(t, drill.Options{Nodeos: nodeos, Producers: producers})
+			power := box.NewPower(b.Box)
+			b.Up()
 			b.fromSnapshot()
 			for _, run := range []time.Duration{2 * time.Second, 8 * time.Second, 15 * time.Second} { // blocks after the last local snapshot
-				time.Sleep(run)
 				box.Must(t, b.Remember(t.Context()))
-				took := b.loseAll()
+				power.Sync() // the chain must keep the blocks that the checker has seen
+				time.Sleep(run)
+				took := b.loseAll(power)
 				t.Logf("killed %s after the last start: the first new block of ours came %s after the restart", run, took)
 				if took > 30*time.Second {
 					t.Errorf("production resumed only after %s", took)
@@ -43,7 +45,7 @@ func (b *sandbox) fromSnapshot() {
 	s, err := b.chainOf(b.Members[0]).CreateSnapshot(b.T.Context())
 	box.Must(b.T, err)
 	file := filepath.Join(b.Dir, "snapshot.bin")
-	box.Must(b.T, os.Link(s.Path, file))
+	files.Copy(b.T, s.Path, file)
 	box.Must(b.T, b.Remember(b.T.Context()))
 	for _, m := range b.Members {
 		box.EditConfig(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})
@@ -56,18 +58,10 @@ func (b *sandbox) fromSnapshot() {
 	}
 }
 
-// loseAll kills all managers and nodes at once, restarts the managers, and returns the time until the chain had a new block of ours.
-func (b *sandbox) loseAll() time.Duration {
+// loseAll cuts the power of all hosts, restarts the managers, and returns the time until the chain had a new block of ours.
+func (b *sandbox) loseAll(power *box.Power) time.Duration {
 	b.T.Helper()
-	var killed sync.WaitGroup
-	for _, m := range b.Members {
-		killed.Go(func() {
-			if err := b.KillMember(b.T.Context(), m); err != nil {
-				b.T.Error(err)
-			}
-		})
-	}
-	killed.Wait()
+	power.CutAll()
 	begun := time.Now()
 	for _, m := range b.Members {
 		b.startMember(m)

@@ -11,12 +11,13 @@ import (
 	"roundtable/test/box"
 )
 
-// TestPowerLoss: the nodes of all members started from a chain snapshot, so that none can replay its blocks, and all are killed at once.
+// TestPowerLoss: the nodes of all members started from a chain snapshot, so that none can replay its blocks, and all lose power at once.
 // Production resumes automatically and without a backup.
 func TestPowerLoss(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Env: []string{"ROUNDTABLE_BACKUP_AUTO_RESTORE=off"}}, inFolder(t))
 	b.Configure(nil, func(*drill.Member) string { return "[bootstrap]\nlatest = true\n" })
+	power := box.NewPower(b.Box)
 	b.up()
 	b.backup(fsm.CopiesSnapshot)
 	for _, m := range b.Members {
@@ -24,9 +25,9 @@ func TestPowerLoss(t *testing.T) {
 	}
 	before := b.Head()
 	box.Must(t, b.Remember(t.Context()))
-	for _, m := range b.Members {
-		box.Must(t, b.KillMember(t.Context(), m))
-	}
+	power.Sync() // the chain must keep the blocks that the checker has seen
+	box.AwaitSlot(drill.SlotNow() + 6)
+	power.CutAll()
 	begun := time.Now()
 	box.Must(t, b.Start())
 	b.View() // has a lease holder again

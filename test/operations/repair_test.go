@@ -45,7 +45,10 @@ func (b *sandbox) powerCycle() {
 // TestPowerCycle: all machines lose power while a configuration with which no node starts is waiting for its rollout.
 func TestPowerCycle(t *testing.T) {
 	t.Parallel()
-	b := withTemplates(t, `rollout = "manual"`).up()
+	b := withTemplates(t, `rollout = "manual"`)
+	power := box.NewPower(b.Box)
+	b.up()
+	power.Sync() // the setup's files
 	t.Run("an overlay that is not proved is not taken", func(t *testing.T) {
 		b := b.in(t)
 		b.patch(wire.ConfigPatch{Overlay: new("no-such-option-at-all = 1\n")})
@@ -58,7 +61,8 @@ func TestPowerCycle(t *testing.T) {
 			}
 			return nil
 		})
-		b.powerCycle()
+		power.CutAll()
+		box.Must(t, b.Start())
 		b.Eventually(time.Minute, "all nodes run", b.allUp)
 		if ids := b.has("no-such-option-at-all"); len(ids) > 0 {
 			t.Errorf("%v were started with what nobody proved", ids)
@@ -71,7 +75,9 @@ func TestPowerCycle(t *testing.T) {
 		for _, m := range b.Members {
 			rename(t, template(m), "no-such-option-at-all = 1\n")
 		}
-		b.powerCycle()
+		power.Sync() // the operator's edits
+		power.CutAll()
+		box.Must(t, b.Start())
 		b.Eventually(time.Minute, "each was started with its own template", func(context.Context) error {
 			if ids := b.has("no-such-option-at-all"); len(ids) < len(b.Members) {
 				return fmt.Errorf("only %v", ids)
