@@ -67,6 +67,7 @@ type Monitor struct {
 	recheckedHead chain.Block // the head that last triggered an early schedule request
 	starts        int         // Status.Starts at the last check
 	restarted     bool        // View.Head is from an earlier process
+	headPolledAt  time.Time   // when the last get_info ended
 }
 
 // NewMonitor creates a Monitor; it sends no requests before Run.
@@ -197,7 +198,7 @@ func (m *Monitor) Run(ctx context.Context) {
 
 // runFast polls get_info and follows the chain.
 func (m *Monitor) runFast(ctx context.Context) {
-	f := &follower{get: m.cfg.Client.BlockInfo, report: func(BlockInfo) {}, maxGap: m.cfg.MaxGap, back: m.cfg.Back}
+	f := &follower{get: m.blockInfo, report: func(BlockInfo) {}, maxGap: m.cfg.MaxGap, back: m.cfg.Back}
 	if m.cfg.OnBlock != nil {
 		f.report = m.cfg.OnBlock
 	}
@@ -207,7 +208,7 @@ func (m *Monitor) runFast(ctx context.Context) {
 		up, changed := m.checkProcess()
 		before, _ := m.View()
 		if up {
-			m.pollHead(ctx, f)
+			m.pollChain(ctx, f)
 		}
 		wait := m.cfg.Poll
 		if after, _ := m.View(); wokenByLog && after.Head != before.Head {
@@ -262,15 +263,40 @@ func (m *Monitor) markDown(stuck bool) {
 	})
 }
 
-func (m *Monitor) pollHead(ctx context.Context, f *follower) {
+// pollChain updates the head, and passes the blocks up to it to OnBlock.
+func (m *Monitor) pollChain(ctx context.Context, f *follower) {
+	info, ok := m.pollHead(ctx)
+	if !ok || m.cfg.OnBlock == nil {
+		return
+	}
+	if err := f.follow(ctx, info); err != nil && ctx.Err() == nil {
+		m.cfg.Log.Debug("following the chain", "err", err)
+	}
+	m.update(func(v *View) { v.Skipped = f.skipped })
+}
+
+// blockInfo requests a block for the follower, and first updates the head if that is due. On a busy host, the look back
+// after a start takes seconds. A holder whose head stood still that long would seem cut off, and give up its lease.
+func (m *Monitor) blockInfo(ctx context.Context, num uint32) (BlockInfo, error) {
+	if time.Since(m.headPolledAt) >= m.cfg.Poll {
+		if up, _ := m.checkProcess(); up {
+			m.pollHead(ctx)
+		}
+	}
+	return m.cfg.Client.BlockInfo(ctx, num)
+}
+
+// pollHead updates the view from get_info. If the node does not answer, it is marked down, and ok is false.
+func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 	reportHead := m.cfg.ExpectHead()
 	info, err := m.cfg.Client.Info(ctx)
+	m.headPolledAt = time.Now()
 	if ctx.Err() != nil {
-		return
+		return Info{}, false
 	}
 	if err != nil {
 		m.markDown(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
-		return
+		return Info{}, false
 	}
 	reportHead(info.Head())
 	before, _ := m.View()
@@ -303,13 +329,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		m.recheckedHead = after.Head
 		m.Poke()
 	}
-	if m.cfg.OnBlock == nil {
-		return
-	}
-	if err := f.follow(ctx, info); err != nil && ctx.Err() == nil {
-		m.cfg.Log.Debug("following the chain", "err", err)
-	}
-	m.update(func(v *View) { v.Skipped = f.skipped })
+	return info, true
 }
 
 // runSlow sends the requests that need nodeos' main thread.

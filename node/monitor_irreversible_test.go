@@ -39,7 +39,7 @@ func TestAnIrreversibleNodeIsMeasuredByItsNewestBlock(t *testing.T) {
 	}
 	defer client.Close()
 	m := NewMonitor(MonitorConfig{Client: client, Now: func() time.Time { return now }})
-	m.pollHead(t.Context(), nil)
+	m.pollHead(t.Context())
 	if v, _ := m.View(); v.Head.Num != newest || v.Lag(now) > time.Second || !v.Healthy {
 		t.Errorf("got block %d, %s old, and the problem %q; want block %d and none", v.Head.Num, v.Lag(now), v.Reason, newest)
 	}

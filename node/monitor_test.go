@@ -131,6 +131,29 @@ func TestVotersAreUnknownUnlessTheNodeAnswers(t *testing.T) {
 	b.until("without finalizers, as on Leap", func(v *View) bool { return v.Voters != nil && !v.Savanna })
 }
 
+func TestTheHeadAdvancesDuringASlowLookBack(t *testing.T) {
+	const pollInterval = 5 * time.Millisecond
+	reported := make(chan uint32, 10)
+	proceed := make(chan struct{})
+	defer close(proceed)
+	b := newBench(t, func(c *MonitorConfig) {
+		c.Poll = pollInterval
+		c.Back = 2
+		c.OnBlock = func(block BlockInfo) {
+			reported <- block.Num
+			<-proceed
+			time.Sleep(pollInterval)
+		}
+	})
+	<-reported
+	b.api.set(b.api.chain.grow)
+	proceed <- struct{}{}
+	num := <-reported
+	if v, _ := b.View(); num != 2 || v.Head.Num != 4 {
+		t.Errorf("got head %d at block %d of the look back, want head 4 at block 2", v.Head.Num, num)
+	}
+}
+
 func TestMonitorView(t *testing.T) {
 	b := newBench(t, nil)
 	v := b.until("complete", func(v *View) bool {
