@@ -35,6 +35,7 @@ var siblings = map[string]string{
 
 	"internal":                       "chain textfile node/k1",
 	"internal/feature/alert":         "api/wire",
+	"internal/feature/blockline":     "api/wire node",
 	"internal/feature/finalizerkey":  "chain durable node security textfile",
 	"internal/feature/firststart":    "api/wire durable node",
 	"internal/feature/hostloss":      "chain fsm api/wire cluster/health cluster/control",

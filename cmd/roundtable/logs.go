@@ -20,6 +20,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/feature/blockline"
 	"roundtable/internal/lib/ask"
 	"roundtable/manager"
 )
@@ -78,7 +79,12 @@ operate role.`,
 }
 
 func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Config, follow bool) error {
+	onTerminal := con.human() && con.out.Width > 0
+	hidesBlocks := onTerminal && log.filter.Source != wire.SourceNodeos
 	show := func(page wire.LogPage) error {
+		if hidesBlocks {
+			page.Lines = slices.DeleteFunc(page.Lines, blockline.Is)
+		}
 		if page.Gap {
 			con.err.Line(gapNotice)
 		}
@@ -142,9 +148,11 @@ type memberLog struct {
 	filter client.LogFilter
 }
 
+// fetchLogPage returns the first page of the lines that match a filter.
+type fetchLogPage func(client.LogFilter) (wire.LogPage, error)
+
 func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
-	return l.showPages(show, func() (wire.LogPage, error) {
-		filter := l.filter
+	return l.readFrom(show, func(filter client.LogFilter) (wire.LogPage, error) {
 		return tryEachServer(ctx, l.cl, l.member, filter.Wait,
 			func(ctx context.Context, c *client.Client) (wire.LogPage, error) {
 				return c.Logs(ctx, l.member, filter)
@@ -153,22 +161,38 @@ func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) err
 }
 
 func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error) error {
-	return l.showPages(show, func() (wire.LogPage, error) {
-		return saved.Logs(l.filter.After, l.filter.Last, l.filter.Since, l.filter.Level, l.filter.Source), nil
+	return l.readFrom(show, func(filter client.LogFilter) (wire.LogPage, error) {
+		return saved.Logs(filter.After, filter.Last, filter.Since, filter.Level, filter.Source), nil
 	})
 }
 
-// showPages fetches and shows pages until it reaches the line that was newest at the first fetch.
-func (l *memberLog) showPages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
-	for end := int64(-1); end < 0 || l.filter.After < end; {
-		page, err := fetch()
+// readFrom shows the lines after the current position. Block lines count toward filter.Last only if nodeos' lines were
+// asked for.
+func (l *memberLog) readFrom(show func(wire.LogPage) error, fetch fetchLogPage) error {
+	if l.filter.Last == 0 || l.filter.Source != "" {
+		return showPages(&l.filter, fetch, show)
+	}
+	tail, err := readTail(l.filter, fetch)
+	if err != nil {
+		return err
+	}
+	l.filter.After = tail.Next
+	l.filter.Last = 0
+	return show(tail)
+}
+
+// showPages fetches and shows pages until it reaches the line that was newest at the first fetch. It advances filter.
+func showPages(filter *client.LogFilter, fetch fetchLogPage, show func(wire.LogPage) error) error {
+	for end := int64(-1); end < 0 || filter.After < end; {
+		page, err := fetch(*filter)
 		if err != nil {
 			return err
 		}
 		if end < 0 || page.Newest < end {
 			end = page.Newest
 		}
-		l.filter.After, l.filter.Last = page.Next, 0
+		filter.After = page.Next
+		filter.Last = 0
 		if err := show(page); err != nil {
 			return err
 		}

@@ -20,8 +20,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
+	"roundtable/internal/feature/blockline"
 	"roundtable/logkey"
-	"roundtable/node"
 )
 
 // Sizes in bytes.
@@ -39,16 +39,7 @@ type lineClass struct {
 	aboutBlocks bool
 }
 
-func classOf(l wire.LogLine) lineClass { return lineClass{l.Source, isAboutBlock(l)} }
-
-// isAboutBlock reports whether a line is nodeos' `Produced block` or `Received block`.
-func isAboutBlock(l wire.LogLine) bool {
-	if l.Source != wire.SourceNodeos {
-		return false
-	}
-	e, ok := node.ParseEvent(l.Message)
-	return ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived)
-}
+func classOf(l wire.LogLine) lineClass { return lineClass{l.Source, blockline.Is(l)} }
 
 // Log is a member's recent log. It is safe for concurrent use.
 type Log struct {

@@ -15,6 +15,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/feature/blockline"
 	"roundtable/internal/lib/redact"
 )
 
@@ -80,7 +81,7 @@ func (l *Log) Save(ctx context.Context, home string, after int64) {
 func (l *Log) saveLines(home string, lines []wire.LogLine, learn func()) error {
 	var blocks, others []wire.LogLine
 	for _, line := range lines {
-		if isAboutBlock(line) {
+		if blockline.Is(line) {
 			blocks = append(blocks, line)
 		} else {
 			others = append(others, line)

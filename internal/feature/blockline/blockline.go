@@ -1,0 +1,17 @@
+// Package blockline recognizes the line that nodeos logs for each block. There are two a second, so whatever keeps or
+// shows a member's log must treat them separately.
+package blockline
+
+import (
+	"roundtable/api/wire"
+	"roundtable/node"
+)
+
+// Is reports whether a line is nodeos' `Produced block` or `Received block`.
+func Is(l wire.LogLine) bool {
+	if l.Source != wire.SourceNodeos {
+		return false
+	}
+	e, ok := node.ParseEvent(l.Message)
+	return ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived)
+}
