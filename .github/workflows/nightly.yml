@@ -53,8 +53,8 @@ jobs:
       - if: matrix.suite == 'real' || matrix.suite == 'size'
         run: |
           .ci/get-nodeos /srv
-          echo "NODEOS=--nodeos /srv/leap/usr/bin/nodeos --nodeos /srv/spring/usr/bin/nodeos" >>"$GITHUB_ENV"
-      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }} ${{ env.NODEOS }}
+          echo "NODEOS_FLAGS=--nodeos /srv/leap/usr/bin/nodeos --nodeos /srv/spring/usr/bin/nodeos" >>"$GITHUB_ENV"
+      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }} ${{ env.NODEOS_FLAGS }}
 
   docker: # these suites start containers themselves
     strategy:

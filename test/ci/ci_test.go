@@ -104,6 +104,13 @@ func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
 	}
 }
 
+// make reads NODEOS as the path of a program.
+func TestTheNightlyWorkflowLeavesNODEOSToMake(t *testing.T) {
+	if workflow := files.Read(t, "../../.github/workflows/nightly.yml"); strings.Contains(workflow, `"NODEOS=`) {
+		t.Error("nightly.yml exports NODEOS, want another name for its flags")
+	}
+}
+
 func TestTheReleaseWorkflowRequiresTheSuiteRealAndAMaintainer(t *testing.T) {
 	workflow := files.Read(t, "../../.github/workflows/release.yml")
 	for _, want := range []string{
