@@ -30,7 +30,8 @@ func BackupRule() Rule {
 
 // checkBackups reports damaged and failed backups. It returns the IDs of the failed operations.
 func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
-	for _, b := range BackupSummaries(s.State, s.Now.UnixMilli()) {
+	summaries := BackupSummaries(s.State, s.Now.UnixMilli())
+	for _, b := range slices.Concat(summaries, s.unlistedFailures(summaries)) {
 		create := fmt.Sprintf("roundtable backup create --kind %s --repository %s --wait", b.Kind, b.Repository)
 		for _, id := range b.Damaged {
 			alerts.Add(wire.AlertBackupDamaged, "backup %s in repository %s is damaged", id, b.Repository).
@@ -56,6 +57,43 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 			Subject(b.Kind+" in "+b.Repository).Since(o.Ended).Hint("roundtable operations %s", b.Operation)
 	}
 	return reported
+}
+
+// unlistedFailures returns a summary for each repository and kind that has none, and whose newest backup failed. Without
+// a plan, that is so if a first backup never began, or a sweep has removed it from the catalog.
+//
+// It reads only the recent operations: of older ones the state keeps a failure, but not the success that followed it.
+func (s *Snapshot) unlistedFailures(listed []*BackupSummary) (list []*BackupSummary) {
+	type key struct{ repository, kind string }
+	seen := map[key]bool{}
+	for _, b := range listed {
+		seen[key{b.Repository, b.Kind}] = true
+	}
+	for _, o := range slices.Backward(s.State.Operations) {
+		hasResult := o.Outcome == fsm.Done || failed(o)
+		if o.Kind != fsm.KindBackup || !hasResult {
+			continue
+		}
+		k := key{o.Task.Repository, o.Task.Copies}
+		if !seen[k] && failed(o) && s.mayHaveRepository(k.repository) {
+			b := &BackupSummary{BackupStanding: wire.BackupStanding{Repository: k.repository, Kind: k.kind}}
+			b.setFailure(o.Task.Backup, o.Reason, o.ID)
+			list = append(list, b)
+		}
+		seen[k] = true
+	}
+	return list
+}
+
+// mayHaveRepository is false only if every member with a node is known to lack a repository.
+func (s *Snapshot) mayHaveRepository(name string) bool {
+	for id, m := range s.State.Members {
+		known := s.Peers[id].Report.Repositories
+		if m.HasNode() && (known == nil || slices.Contains(known, name)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Snapshot) checkCatalog(alerts *Alerts) {
