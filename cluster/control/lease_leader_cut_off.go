@@ -128,11 +128,11 @@ func (c *cutOffLeader) holderJustFailed(s *fsm.State, now time.Time) bool {
 		return false
 	}
 	for _, l := range slices.Backward(s.Past) {
-		if !l.Released || timeOf(s.Lease.First).Sub(timeOf(l.Last)) > successorCooldown {
+		if timeOf(s.Lease.First).Sub(timeOf(l.Last)) > successorCooldown {
 			return false
 		}
 		if l.Holder == s.Lease.Holder {
-			return true
+			return l.Released
 		}
 	}
 	return false
