@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,13 +24,18 @@ func TestLastingFaults(t *testing.T) {
 	}
 	first, last := seedRange(t, 30)
 	for seed := first; seed <= last; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			s := drawLastingFault(seed)
-			t.Log(s)
-			defer deterministic(seed)()
-			scheduledScenario(t, s, func(*world) {}, (*world).produceDespiteFault)
-		})
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { tryLastingFault(t, seed) })
 	}
+	t.Run("dead signers beside a member without entries", func(t *testing.T) { tryLastingFault(t, 1108) })
+	t.Run("a restart that may have followed a recovery", func(t *testing.T) { tryLastingFault(t, 1140) })
+}
+
+func tryLastingFault(t *testing.T, seed uint64) {
+	t.Helper()
+	s := drawLastingFault(seed)
+	t.Log(s)
+	defer deterministic(seed)()
+	scheduledScenario(t, s, func(*world) {}, (*world).produceDespiteFault)
 }
 
 // drawLastingFault returns a world with one lasting fault and up to two that pass. One node, the survivor, stays usable.
@@ -135,11 +141,37 @@ func (w *world) produceDespiteFault() error {
 		}
 	}
 	// The leadership may have to move twice, and a member needs 5 s to notice that it gets no entries.
-	if err := errors.Join(w.pass(time.Until(end)+2*recoveryTime), w.untilPosition(0)); err != nil {
+	if err := w.pass(time.Until(end) + 2*recoveryTime); err != nil {
+		return err
+	}
+	if w.mustRuleOutARecovery() {
+		w.tryTakeover(w.leader())
+		if err := w.pass(recoveryTime); err != nil {
+			return err
+		}
+	}
+	if err := w.untilPosition(0); err != nil {
 		return err
 	}
 	w.note("the window that must be signed begins")
 	return w.signsNextWindow()
+}
+
+// mustRuleOutARecovery reports the one exception to the property: all running managers were off for over 45 s, and a
+// member that may sign is still away. It might have been recovered into a new cluster, so an operator must decide.
+func (w *world) mustRuleOutARecovery() bool {
+	leader := w.leader()
+	if leader == nil || !leader.up() {
+		return false
+	}
+	s := w.newest()
+	limit := s.Lease.Last.UnixMilli() + (45 * time.Second).Milliseconds()
+	for id, peer := range leader.cluster.Peers() {
+		if peer.Alive && s.Members[id].Started <= limit {
+			return false
+		}
+	}
+	return strings.Contains(leader.manager.LeaseReason(), "where `roundtable recover` may have been run")
 }
 
 // signsNextWindow requires all blocks of the window that has just begun, under a lease that is extended.
