@@ -329,15 +329,16 @@ func TestLocalAlertIsSentByItsMember(t *testing.T) {
 	})
 }
 
-func TestEscalationIsSentOnce(t *testing.T) {
+func TestAChangeOfSeverityIsSentOnce(t *testing.T) {
 	simulate(t, 3, func(t *testing.T, w *world) {
 		w.change(func() { w.raise("certificate_ends", wire.Warning, "m3") }, 5*time.Minute)
 		w.want("m1, begins certificate_ends m3")
 		for range 3 {
 			w.change(func() { w.raise("certificate_ends", wire.Critical, "m3") }, 5*time.Minute)
+			w.want("m1, begins certificate_ends m3")
 			w.change(func() { w.raise("certificate_ends", wire.Warning, "m3") }, 5*time.Minute)
+			w.want("m1, begins certificate_ends m3")
 		}
-		w.want("m1, begins certificate_ends m3")
 		w.change(func() { w.clear("certificate_ends", "m3") }, 5*time.Minute)
 		w.want("m1, ended certificate_ends m3")
 	})
@@ -433,9 +434,17 @@ func TestReceiverDown(t *testing.T) {
 		w.change(func() { w.chatDown = false }, 11*time.Minute)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if len(w.got) != 1 || len(w.got[0].Events) != maxPending || w.got[0].Dropped != 200-maxPending ||
-			!strings.Contains(w.got[0].Text, fmt.Sprint(200-maxPending, " earlier events were dropped")) {
-			t.Errorf("%d messages, %+v", len(w.got), w.got)
+		if len(w.got) != maxPending/maxEvents {
+			t.Fatalf("got %d messages, want %d", len(w.got), maxPending/maxEvents)
+		}
+		if first := w.got[0]; first.Dropped != 200-maxPending ||
+			!strings.Contains(first.Text, fmt.Sprint(200-maxPending, " earlier events were dropped")) {
+			t.Errorf("got %+v, want it to count %d dropped events", first, 200-maxPending)
+		}
+		for i, m := range w.got {
+			if want := fmt.Sprint("p", 200-maxPending+i*maxEvents); len(m.Events) != maxEvents || m.Events[0].Member != want {
+				t.Errorf("message %d: got %+v, want %d events from %s on", i, m.Events, maxEvents, want)
+			}
 		}
 		if n := w.members["m1"].Counts()[countDropped]; n != 200-maxPending {
 			t.Errorf("%d events counted as dropped", n)

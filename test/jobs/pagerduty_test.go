@@ -46,10 +46,14 @@ func TestThePagerDutyExample(t *testing.T) {
 	begins := announce.Event{State: "begins", Code: "no_holder", Severity: "critical", Text: "a \"$(quote)\"\n"}
 	warning, ended := begins, begins
 	warning.Severity, ended.State = "warning", "ended"
-	if err := page(warning, begins, ended); err != nil || len(received) != 4 {
-		t.Fatalf("got %d requests and error %v, want 4 and none", len(received), err)
+	allClear := announce.Event{State: "happened", Code: "producing", Severity: "info", Once: true}
+	if err := page(warning, begins, ended, allClear); err != nil || len(received) != 5 {
+		t.Fatalf("got %d requests and error %v, want 5 and none", len(received), err)
 	}
-	first, second := <-received, <-received
+	first, eased, second := <-received, <-received, <-received
+	if eased.Action != "resolve" || eased.Key != second.Key {
+		t.Errorf("got %+v, want the warning to resolve the incident %s", eased, second.Key)
+	}
 	if first.Action != "trigger" || second.Action != "trigger" || first.Key == second.Key ||
 		first.Payload.Summary != "eos: "+begins.Text {
 		t.Errorf("got %+v and %+v, want an incident for the warning and a new one for the critical alert", first, second)
