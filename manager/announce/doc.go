@@ -10,7 +10,11 @@
 //
 // Nothing in the manager waits for this package: it polls published state and sends in the background.
 //
-// Read log.go for the log, tracker.go for the alerts, due.go and repeat.go for the difference, senders.go for which
-// member sends, and webhook.go and format.go for delivery. heartbeat.go is separate: it tells an outside monitor that
-// all is well.
+// Three rules follow, which property_test.go enforces. If production has been out for two minutes, the last message
+// says so. If it has been fine for two minutes, the last message says that, and no critical alert claims an outage.
+// While no fact changes, nothing is sent but the repeats.
+//
+// Read log.go for the log, views.go for how members agree on the facts, tracker.go and severity.go for the alerts,
+// due.go and repeat.go for the difference, senders.go for which member sends, and webhook.go and format.go for
+// delivery. heartbeat.go is separate: it tells an outside monitor that all is well.
 package announce

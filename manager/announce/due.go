@@ -28,26 +28,37 @@ func (t *tracker) due(in input) []notification {
 		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.key, b.key))
 	})}
 	p.addEnds(false) // first, so that alerts that outlast their cause go into the same message
+	p.addEasings(false)
 	p.addHistory()
 	p.addBegins()
 	p.addRepeats()
-	delay := senderDelay(in.others.rank, in.noLeader)
-	if !slices.ContainsFunc(p.list, func(n notification) bool { return in.now.Sub(n.since) >= delay }) {
+	if !slices.ContainsFunc(p.list, func(n notification) bool { return p.hasWaited(n.since) }) && !p.addAllClear() {
 		return nil
 	}
 	p.addEnds(true)
+	p.addEasings(true)
 	p.addBegins()
-	return p.list
+	return mostUrgent(p.list)
+}
+
+// hasWaited reports whether the members that rank before this one have had their time to send something. That time
+// starts anew with this manager, since the others may have been down too.
+func (p *plan) hasWaited(dueSince time.Time) bool {
+	return p.in.now.Sub(latest(dueSince, p.startedAt)) >= senderDelay(p.in.others.rank, p.in.noLeader)
+}
+
+// asSent returns the alert as the log keeps it.
+func (a *trackedAlert) asSent() wire.Alert {
+	sent := a.Alert
+	sent.Text = sanitize(sent.Text)
+	sent.Summary = sanitize(sent.Summary)
+	return sent
 }
 
 // begin adds an alert's start to the list.
 func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
 	a.beginAdded, a.WasDue = true, true
-	sent := a.Alert
-	sent.Text, sent.Summary = sanitize(sent.Text), sanitize(sent.Summary)
-	if e := p.log[a.key]; e.isOpen() && e.Alert.Severity == wire.Critical { // a downgraded alert would escalate again
-		sent.Severity = wire.Critical
-	}
+	sent := a.asSent()
 	p.list = append(p.list, notification{a.event(Begins, cause), a.key, entry{Alert: &sent, Cause: cause}, since})
 	return &p.list[len(p.list)-1].event
 }
@@ -63,6 +74,34 @@ func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
 	event := a.event(Ended, cause)
 	event.takeTimesFrom(p.in.history)
 	p.list = append(p.list, notification{event: event, key: a.key, since: since})
+	if p.isRemovedWhileSilent(a) {
+		p.endUnheardOutage(a, since)
+	}
+}
+
+// isRemovedWhileSilent reports whether an alert about a silent member has ended because that member was removed.
+func (p *plan) isRemovedWhileSilent(a *trackedAlert) bool {
+	since, _ := time.Parse(time.RFC3339, a.Alert.Since)
+	return alert.Of(a.Alert.Code).Silence && p.wasRemoved(a.Alert.Member, since)
+}
+
+func (p *plan) wasRemoved(member string, since time.Time) bool {
+	return slices.ContainsFunc(p.in.history, func(e fsm.Event) bool {
+		return e.Kind == "member.removed" && e.Subject == member && e.At >= since.UnixMilli()
+	})
+}
+
+// endUnheardOutage resolves what a removed member sends if it is cut off. Nobody will ever get its log, so that must be
+// presumed. As a consequence of its silence, the event adds no line to the message.
+func (p *plan) endUnheardOutage(silence *trackedAlert, since time.Time) {
+	lost := trackedAlert{Alert: quorumAlert(silence.Alert.Since), Gone: silence.Gone}
+	lost.key = keyOf(lost.Alert)
+	isAdded := slices.ContainsFunc(p.list, func(n notification) bool { return n.event.Code == lost.Alert.Code })
+	own := p.alerts[lost.key]
+	if isAdded || p.log[lost.key].Alert != nil || (own != nil && own.Gone.IsZero()) {
+		return
+	}
+	p.list = append(p.list, notification{event: lost.event(Ended, silence.Alert.Code), key: silence.key, since: since})
 }
 
 // addBegins adds the new root-cause alerts to the list, each with its consequences so far.
@@ -70,6 +109,9 @@ func (p *plan) addBegins() {
 	now := p.in.now
 	for _, a := range p.sorted {
 		if a.Closed || a.beginAdded || a.endAdded || now.Sub(a.Began) < a.minAge(p.in) {
+			continue
+		}
+		if !a.easedAt.IsZero() { // it is sent when its new severity has lasted
 			continue
 		}
 		since := latest(a.Began.Add(a.minAge(p.in)), a.suppressedAt)
@@ -126,10 +168,7 @@ func (p *plan) isStillExplained(a *trackedAlert) bool {
 // sending even if its absence was reported only in the failover message. Removing the member also ends the alert, but
 // does not count.
 func (p *plan) isHolderBack(a *trackedAlert) bool {
-	removed := func(e fsm.Event) bool {
-		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= p.failoverAt.UnixMilli()
-	}
-	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !slices.ContainsFunc(p.in.history, removed)
+	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !p.wasRemoved(a.Alert.Member, p.failoverAt)
 }
 
 // addEnds adds resolutions for alerts that have been inactive long enough, and for their inactive consequences. If
@@ -145,9 +184,8 @@ func (p *plan) addEnds(sending bool) {
 		causes[a] = causeOf(a, gone, now)
 	}
 	for _, a := range gone {
-		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
-		isDue := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
-			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
+		logged := p.log[a.key].Alert != nil
+		since, isDue := p.allClearDue(a, a.Gone, a.endDueAt(), sending)
 		if !a.BeginSent { // others may not have seen it, so senderDelay counts from its start
 			since = a.Began.Add(a.minAge(p.in))
 		}
@@ -170,6 +208,18 @@ func (p *plan) addEnds(sending bool) {
 			}
 		}
 	}
+}
+
+// allClearDue reports whether to add the end of an alert or of its critical phase, and when its senderDelay starts.
+func (p *plan) allClearDue(a *trackedAlert, over, dueAt time.Time, sending bool) (since time.Time, isDue bool) {
+	since = dueAt
+	if claimsOutage(a.Alert) {
+		since = over.Add(allClearStart)
+	}
+	if sending && (claimsOutage(a.Alert) || alert.Of(a.Alert.Code).Outage) {
+		dueAt = over.Add(resolveDelay)
+	}
+	return since, !p.in.now.Before(dueAt) && (sending || p.in.isTurn())
 }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -42,6 +42,11 @@ type Event struct {
 
 	summary string // Text without the details, for a resolved alert
 	began   string // overrides Since when computing a resolved alert's duration
+	eased   bool   // the alert was critical before
+}
+
+func (e Event) isOutage() bool {
+	return alert.Of(e.Code).Outage || claimsOutage(wire.Alert{Code: e.Code, Severity: e.Severity})
 }
 
 func (a *trackedAlert) event(state, cause string) Event {
@@ -111,7 +116,7 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		if e.Cause == codeFailover || slices.ContainsFunc(events, e.isCausedBy) {
 			continue
 		}
-		text := e.line()
+		text := e.line() + e.timeIfOld(now)
 		if m.Title == "" {
 			m.Title = shorten(m.Cluster+": "+text, maxLine)
 			text = m.Title
@@ -163,7 +168,7 @@ func (e Event) isEndedBy(later Event) bool { return later.State == Ended && late
 func sortKey(e Event) int {
 	switch e.State {
 	case Ended:
-		if e.Cause == "" && alert.Of(e.Code).Outage { // an outage's end matters more than the remaining warnings
+		if e.Cause == "" && e.isOutage() { // an outage's end matters more than the remaining warnings
 			return 1
 		}
 		return 10
@@ -177,6 +182,9 @@ func (e Event) line() string {
 	if e.Repeat {
 		return fmt.Sprintf("%s (repeat): %s", e.Severity, e.Text)
 	}
+	if e.eased {
+		return fmt.Sprintf("%s (no longer critical): %s", e.Severity, e.Text)
+	}
 	if e.State != Ended {
 		return fmt.Sprintf("%s: %s", e.Severity, e.Text)
 	}
@@ -187,6 +195,15 @@ func (e Event) line() string {
 		after = " after " + meter.FormatDuration(max(until.Sub(since), time.Second))
 	}
 	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
+}
+
+// timeIfOld dates a line of the history that was held back, so that it does not read as news.
+func (e Event) timeIfOld(now time.Time) string {
+	at, err := time.Parse(time.RFC3339, cmp.Or(e.Until, e.Since))
+	if e.State != Happened || e.Code == codeProducing || err != nil || now.Sub(at) < failoverWindow {
+		return ""
+	}
+	return " (" + meter.FormatDuration(now.Sub(at)) + " ago)"
 }
 
 func (e Event) isCausedBy(cause Event) bool {

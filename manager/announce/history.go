@@ -126,12 +126,16 @@ func (t *tracker) presumeQuorumAlert(in input) {
 		return
 	}
 	t.quorumLost = nil
-	lost := wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Text: "quorum lost"}
-	lost.Since = wire.FormatMillis(e.Since)
+	lost := quorumAlert(wire.FormatMillis(e.Since))
 	wasDue := time.Duration(e.Until-e.Since)*time.Millisecond >= minAlertAge+noLeaderDelay
 	if wasDue && in.someAbsent && !in.yielded && t.log[keyOf(lost)].Time.UnixMilli() < e.Since {
 		t.log.put(keyOf(lost), entry{Alert: &lost}, in.now)
 	}
+}
+
+// quorumAlert returns the alert that a member sends while it is alone.
+func quorumAlert(since string) wire.Alert {
+	return wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Text: "quorum lost", Since: since}
 }
 
 // addHistory adds the pending history lines to the list. It holds back losses until an outage is over.

@@ -13,6 +13,7 @@ const (
 
 	// An alert's key is its code, member and subject. The other keys begin with a dot.
 	productionKey = ".production"
+	recoveryKey   = ".recovery" // a delivery by a member whose previous attempt had failed
 	historyPrefix = ".history/" // followed by the code of an event
 )
 
@@ -29,7 +30,7 @@ type entry struct {
 	Alert *wire.Alert `json:"alert,omitempty"` // nil once it is resolved
 	Cause string      `json:"cause,omitempty"` // the code of the alert reported as its cause
 	// Unsure is set if we do not know whether the receiver considers the alert open. Its start, end or both must then
-	// be sent.
+	// be sent. For productionKey, it is set if the message may not have arrived.
 	Unsure bool `json:"unsure,omitempty"`
 
 	Line       cursor     `json:"line,omitzero"`        // the last history event sent with this code
@@ -79,7 +80,7 @@ func (l sentLog) prune(now time.Time) {
 // notification is an event that is due, with the log entry that records its delivery.
 type notification struct {
 	event Event
-	key   string // "" for a test message
+	key   string // "" if the log has no entry for it
 	entry entry
 	since time.Time // when it became due
 }
@@ -97,7 +98,7 @@ func (l sentLog) recordAttempt(list []notification, reported production, now tim
 		}
 	}
 	if reported == producing && l[productionKey].Production != producing {
-		l.put(productionKey, entry{Production: producing}, now)
+		l.put(productionKey, entry{Production: producing, Unsure: true}, now)
 	}
 }
 

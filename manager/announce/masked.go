@@ -36,7 +36,19 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 
 // mayPersist reports whether a sent alert may still be active although it has disappeared.
 func mayPersist(sent wire.Alert, in input) bool {
-	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
+	switch {
+	case in.startingUp && in.others.count == 0:
+		return true
+	case isDisproved(sent, in):
+		return false
+	}
+	return (in.noLeader && !alert.Of(sent.Code).Outage) || masked(sent, in.alerts)
+}
+
+// isDisproved reports whether an alert claims an outage while this member sees production. Only an observer can keep
+// such an alert open.
+func isDisproved(sent wire.Alert, in input) bool {
+	return in.production == producing && claimsOutage(sent)
 }
 
 // mayBeOpen reports whether any member may have sent a firing notification for the alert, but no resolved notification.
@@ -49,8 +61,14 @@ func (t *tracker) mayBeOpen(a *trackedAlert) bool {
 // plus alert.ChoreTime, it counts as resolved.
 func (t *tracker) isDowngraded(current wire.Alert, in input) bool {
 	a, definition := t.alerts[keyOf(current)], alert.Of(current.Code)
-	return a != nil && t.mayBeOpen(a) && definition.Severity != wire.Info && !definition.Routine &&
-		(a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.ChoreTime)
+	if a == nil || !t.mayBeOpen(a) || definition.Severity == wire.Info || definition.Routine {
+		return false
+	}
+	hasEased := current.Severity == wire.Warning && a.isPastGrace(in.now) // and only critical alerts are wanted
+	if hasEased || isDisproved(a.Alert, in) {
+		return false
+	}
+	return a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.ChoreTime
 }
 
 // masked reports whether an alert may merely be hidden by a related one, and so must not be resolved.

@@ -214,9 +214,10 @@ func (m *model) run(i int, heard map[int]receiverReport) {
 		now: now, alerts: m.seenBy(member), noLeader: cut || m.second < m.electionTo,
 		startingUp: m.second < member.startedAt+10, production: producing,
 	}
+	in.others.self = strconv.Itoa(i)
 	for other := range m.members {
 		if r, alive := heard[other]; alive && other != i && !cut {
-			in.others.add(r, health.Peer{Alive: true}, other < i, now)
+			in.others.add(strconv.Itoa(other), r, health.Peer{Alive: true}, now)
 		}
 	}
 	if m.outage.present {

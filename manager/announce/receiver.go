@@ -55,7 +55,17 @@ func (r *receiver) checkFile(c *config.Config, now time.Time) {
 }
 
 func (r *receiver) report() receiverReport {
-	return receiverReport{r.problem != nil || r.unusable != nil, r.tracker.log, r.tracker.active}
+	t := r.tracker
+	return receiverReport{Failing: r.problem != nil || r.unusable != nil, Log: t.log, Views: t.views, Active: t.views.keys()}
+}
+
+// noticeRecovery forgets a failure if the receiver has since accepted a message from another member that it had failed
+// too. The fault was then the receiver's, and one message is enough to show that it is over.
+func (r *receiver) noticeRecovery() {
+	if r.problem != nil && r.tracker.log[recoveryKey].Time.After(r.failedAt) {
+		r.problem = nil
+		r.failures = 0
+	}
 }
 
 // retryDelay returns the retry delay, which exceeds longest only if the destination requested that.
@@ -74,6 +84,9 @@ type result struct {
 
 // done records a result and schedules the retry after a failure.
 func (r *receiver) done(res result, now time.Time) {
+	if res.err == nil && r.problem != nil {
+		r.tracker.log.put(recoveryKey, entry{}, now)
+	}
 	r.busy, r.problem = false, res.err
 	if res.err == nil {
 		r.failures = 0

@@ -5,20 +5,52 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // outageConfirmation is how long an outage may last without a message of its own. Another member may have sent
 // "producing" since the last log entry, and then been cut off or died before telling its peers.
 const outageConfirmation = 45 * time.Second
 
+// codeProducing is the code of an event that only corrects the last message's first line.
+const codeProducing = "producing"
+
+// addAllClear adds an event if production is fine, but the last message may say otherwise. It is the last resort, since
+// any other message makes the same correction. It reports whether this member must send it now.
+func (p *plan) addAllClear() bool {
+	last, anySent := p.log[productionKey]
+	saysSo := last.Production == producing && !last.Unsure
+	if !anySent || saysSo || p.production != producing || !p.views.agreeOnProducing() {
+		return false
+	}
+	wrongSince := p.productionSince
+	if !last.Unsure { // a failed attempt must not delay the other members
+		wrongSince = latest(wrongSince, last.Time)
+	}
+	since := wrongSince.Add(allClearStart)
+	if p.in.now.Sub(wrongSince) < maxOutageResolveDelay || !p.hasWaited(since) || !p.in.isTurn() {
+		return false
+	}
+	event := Event{
+		State: Happened, Code: codeProducing, Severity: wire.Info, Since: wire.FormatTime(p.productionSince),
+		Text: "production is running",
+	}
+	p.list = append(p.list, notification{event: event, since: since})
+	return true
+}
+
+// isAboutOutage reports whether a notification starts or ends an outage.
+func (n notification) isAboutOutage() bool {
+	return n.event.eased || n.event.Code == codeProducing || n.event.isOutage()
+}
+
 // addRepeats resends the open critical alerts when a repeat interval has passed, or when the last message may have
 // misstated whether we are producing. In the latter case, an outage alert is sent even if its cause was suppressing it.
 func (p *plan) addRepeats() {
 	now := p.in.now
 	open := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
-		heldOutage := alert.Of(a.Alert.Code).Outage && !a.suppressedAt.IsZero() && p.production == stopped && !p.in.yielded
-		return !a.BeginSent && !heldOutage || a.beginAdded || a.Alert.Severity != wire.Critical || !a.seenAt.Equal(now)
+		isCritical := a.Alert.Severity == wire.Critical && a.seenAt.Equal(now) && a.easedAt.IsZero()
+		heldOutage := claimsOutage(a.Alert) && !a.suppressedAt.IsZero() && p.production == stopped && !p.in.yielded
+		return !isCritical || a.beginAdded || (!a.BeginSent && !heldOutage)
 	})
 	var times []time.Time
 	for _, a := range open {
@@ -40,8 +72,11 @@ func (p *plan) addRepeats() {
 // correctionDue reports whether an open critical alert must be resent to say that production is down, and when that
 // became due.
 func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
-	last, outage := p.log[productionKey], alert.Of(a.Alert.Code).Outage
+	last, outage := p.log[productionKey], claimsOutage(a.Alert)
 	if p.production == producing || !outage && (p.production == unknown || p.in.yielded) {
+		return since, false
+	}
+	if p.views.agreeOnProducing() { // this member cannot tell, but another can
 		return since, false
 	}
 	began := latest(a.activeSince, p.productionSince)

@@ -73,6 +73,7 @@ func restore(name string, s savedState, now time.Time) *receiver {
 	r := &receiver{name: name, tracker: t}
 	if s.Failing {
 		r.problem = errFailedEarlier
+		r.failedAt = notAfter(s.Time, now)
 	}
 	return r
 }

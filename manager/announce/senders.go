@@ -29,7 +29,8 @@ type senderReport map[string]receiverReport
 type receiverReport struct {
 	Failing bool     `json:"failing,omitempty"`
 	Log     sentLog  `json:"log,omitempty"`
-	Active  []string `json:"active,omitempty"` // keys of the open alerts it observes
+	Views   views    `json:"views,omitempty"`  // its own, and those that it hears; missing in older releases
+	Active  []string `json:"active,omitempty"` // the keys of the alerts in Views, for older releases
 }
 
 // decodeReport parses a member's last report, and tolerates invalid input. Members on an older release share no
@@ -44,35 +45,42 @@ func decodeReport(p health.Peer) (report senderReport) {
 
 // senders describes the other members that send to a given receiver.
 type senders struct {
+	self    string // this member
 	logs    []sentLog
-	active  []string // keys of the open alerts that live members observe
-	count   int      // number of live members
-	rank    int      // how many of them rank before this member
-	failing bool     // at least one cannot deliver to the receiver
+	views   views // of the live members, and of those that they hear
+	count   int   // number of live members
+	rank    int   // how many of them rank before this member
+	failing bool  // at least one cannot deliver to the receiver
 }
 
 func findSenders(name, self string, peers map[string]health.Peer, now time.Time) (s senders) {
+	s.self = self
 	for member, p := range peers {
 		if member == self {
 			continue
 		}
 		if r, has := decodeReport(p)[name]; has {
-			s.add(r, p, member < self, now)
+			s.add(member, r, p, now)
 		}
 	}
 	return s
 }
 
-func (s *senders) add(r receiverReport, p health.Peer, ranksBefore bool, now time.Time) {
+func (s *senders) add(member string, r receiverReport, p health.Peer, now time.Time) {
 	if !p.Alive && now.Sub(p.Seen) > promotionDelay {
 		return
 	}
-	if s.logs, s.active = append(s.logs, r.Log), append(s.active, r.Active...); p.Report.Leaving {
+	if s.views == nil {
+		s.views = views{}
+	}
+	s.logs = append(s.logs, r.Log)
+	s.views.hear(s.self, member, viewsOf(member, r))
+	if p.Report.Leaving {
 		return
 	}
 	s.count++
 	s.failing = s.failing || r.Failing
-	if ranksBefore {
+	if member < s.self {
 		s.rank++
 	}
 }
@@ -94,6 +102,15 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 func (s senders) isTurn(now time.Time, length time.Duration) bool {
 	elapsed := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.rank)*length
 	return s.count == 0 || elapsed >= 0 && elapsed < length/2
+}
+
+// isTurn reports whether this member may send what all would otherwise send at once. A member never waits for two kinds
+// of turn, which would rarely coincide.
+func (in input) isTurn() bool {
+	if in.contended {
+		return in.others.isTurn(in.now, retryTurn)
+	}
+	return in.others.isTurn(in.now, endTurn)
 }
 
 // nobodyDelivers reports whether receivers are configured, but none works on any live member. A receiver counts as

@@ -2,7 +2,7 @@ package announce
 
 import (
 	"cmp"
-	"slices"
+	"maps"
 	"time"
 
 	"roundtable/api/wire"
@@ -19,6 +19,11 @@ const (
 
 	// maxCriticalResolveDelay is short, because a recurrence is not reported while the alert is still open.
 	maxCriticalResolveDelay = 2 * time.Minute
+
+	// The end of an outage must be reported within two minutes, even by the last member. So it is due after at most
+	// maxOutageResolveDelay, and the members' senderDelay starts as early as allClearStart after it.
+	maxOutageResolveDelay = time.Minute
+	allClearStart         = 10 * time.Second
 
 	maxAlerts = 128 // limit on tracked alerts; outages are exempt
 )
@@ -40,6 +45,8 @@ type trackedAlert struct {
 	suppressedAt         time.Time // when it was last suppressed by its cause
 	seenAt               time.Time // when last seen here at a notifiable severity
 	downgradedAt         time.Time // when it fell below the notification threshold
+
+	easing
 }
 
 // input is the tracker's view of the cluster at one moment.
@@ -47,9 +54,10 @@ type input struct {
 	now            time.Time
 	alerts         []wire.Alert
 	history        []fsm.Event
-	production     production // unknown unless an alert is critical
+	production     production
 	others         senders
 	noLeader       bool
+	contended      bool // this member and another both retry the receiver
 	heartbeatWaits bool // the heartbeat is withheld until some member delivers a message
 	someAbsent     bool // a member is not alive
 	yielded        bool // a node outside the cluster is producing
@@ -68,7 +76,9 @@ type tracker struct {
 	filter filter
 	log    sentLog
 	alerts map[string]*trackedAlert
-	active []string // the sorted keys of the open alerts that this member observes itself
+	views  views // this member's own, and those that it hears
+
+	startedAt time.Time // of the first update
 
 	production      production
 	productionSince time.Time
@@ -80,6 +90,7 @@ func newTracker() *tracker { return &tracker{alerts: map[string]*trackedAlert{},
 
 // update processes the input and returns the notifications that this member must send now.
 func (t *tracker) update(in input) []notification {
+	t.startedAt = notAfter(cmp.Or(t.startedAt, in.now), in.now)
 	for _, log := range in.others.logs {
 		t.log.merge(log, in.now)
 	}
@@ -101,22 +112,22 @@ func (t *tracker) readAlerts(in input) {
 			t.alerts[key] = &trackedAlert{Alert: *e.Alert, Began: in.now, key: key}
 		}
 	}
-	observed := map[string]bool{}
-	t.active = nil
+	observed := map[string]string{} // severities, by key
 	for order, current := range in.alerts {
-		if a := t.observe(current, in); a != nil {
-			if a.order, observed[a.key] = order, true; t.log[a.key].Alert != nil {
-				t.active = append(t.active, a.key)
-			}
+		if a, severity := t.observe(current, in); a != nil {
+			a.order = order
+			observed[a.key] = severity
 		}
 	}
-	slices.Sort(t.active)
+	t.updateViews(observed, in)
 	for key, a := range t.alerts {
-		active := observed[key] || slices.Contains(in.others.active, key) && t.log[key].Alert != nil
+		isObserved := observed[key] != ""
+		active := isObserved || (t.log[key].Alert != nil && in.others.views.observe(key))
 		if active {
 			t.markActive(a, in.now)
 		}
-		a.readLog(t.log[key], observed[key], in.now)
+		t.followSeverity(a, observed[key], in)
+		a.readLog(t.log[key], isObserved, in.now)
 		if active || a.Gone.IsZero() && t.mayBeOpen(a) && mayPersist(a.Alert, in) {
 			continue
 		}
@@ -126,29 +137,47 @@ func (t *tracker) readAlerts(in input) {
 	}
 }
 
-// observe records a local alert. It returns nil if the alert is ignored.
-func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
+// updateViews sets the views that this member shares. Its own lists only the alerts that the log has open.
+func (t *tracker) updateViews(observed map[string]string, in input) {
+	own := view{Alerts: map[string]string{}, Production: in.production}
+	for key, severity := range observed {
+		if t.log[key].Alert != nil {
+			own.Alerts[key] = severity
+		}
+	}
+	t.views = views{in.others.self: own}
+	maps.Copy(t.views, in.others.views)
+}
+
+// observe records a local alert, and returns the severity that counts for it. It returns nil if the alert is ignored.
+func (t *tracker) observe(current wire.Alert, in input) (_ *trackedAlert, severity string) {
 	downgraded := !atLeast(current.Severity, t.filter.severity)
 	if downgraded && !t.isDowngraded(current, in) {
-		return nil
+		return nil, ""
 	}
 	key := keyOf(current)
 	a := t.alerts[key]
 	if a == nil {
-		if len(t.alerts) >= maxAlerts && !alert.Of(current.Code).Outage { // the status still shows it
-			return nil
+		if len(t.alerts) >= maxAlerts && !claimsOutage(current) && !alert.Of(current.Code).Outage { // the status still shows it
+			return nil, ""
 		}
 		a = &trackedAlert{Alert: current, Began: in.now, key: key}
 		t.alerts[key] = a
 	}
 	t.markActive(a, in.now)
+	a.wasCritical = a.wasCritical || current.Severity == wire.Critical
 	if downgraded { // keep the severity, so that the resolved notification reaches the same recipients
-		a.downgradedAt, current.Severity = cmp.Or(a.downgradedAt, in.now), a.Alert.Severity
+		a.downgradedAt = cmp.Or(a.downgradedAt, in.now)
+		current.Severity = t.keptSeverity(a)
 	} else {
 		a.downgradedAt, a.seenAt = time.Time{}, in.now
 	}
-	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
+	severity = current.Severity
+	if severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
 		a.Began, a.suppressedAt = in.now, time.Time{}
+	}
+	if t.log[key].isCritical() { // until its easing is sent
+		current.Severity = wire.Critical
 	}
 	if sent := t.log[key].Alert; sent != nil {
 		current.Since = sent.Since
@@ -156,7 +185,7 @@ func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
 		current.Since = min(current.Since, a.Alert.Since)
 	}
 	a.Alert = current
-	return a
+	return a, severity
 }
 
 // markActive records that an alert is active, and handles a recurrence. If its resolution was due, another member may
@@ -175,6 +204,7 @@ func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 		a.restart(now)
 	}
 	a.Gone, a.activeSince = time.Time{}, now
+	a.wasCritical = false
 	a.Recurrences++
 }
 
@@ -187,6 +217,7 @@ func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
 	case e.Alert != nil && a.Closed: // this member missed its recurrence
 		a.restart(now)
 		a.Alert, a.Gone = *e.Alert, time.Time{}
+		a.Recurrences++
 	}
 	escalated := observed && a.Alert.Severity == wire.Critical && e.isOpen() && e.Alert.Severity != wire.Critical
 	a.BeginSent, a.beginAdded, a.endAdded = e.isOpen() && !escalated, false, false
@@ -216,13 +247,20 @@ func (a *trackedAlert) minAge(in input) time.Duration {
 
 // endDueAt returns when an alert that is gone counts as resolved.
 func (a *trackedAlert) endDueAt() time.Time {
+	return a.Gone.Add(backoff.Delay(resolveDelay, a.longestResolveDelay(), a.Recurrences))
+}
+
+// longestResolveDelay returns how far flapping may delay an alert's end.
+func (a *trackedAlert) longestResolveDelay() time.Duration {
 	switch {
 	case a.isOneOff():
-		return a.Gone.Add(resolveDelay)
+		return resolveDelay
+	case claimsOutage(a.Alert):
+		return maxOutageResolveDelay
 	case a.Alert.Severity == wire.Critical:
-		return a.Gone.Add(backoff.Delay(resolveDelay, maxCriticalResolveDelay, a.Recurrences))
+		return maxCriticalResolveDelay
 	}
-	return a.Gone.Add(backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences))
+	return maxResolveDelay
 }
 
 func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginAdded }
@@ -236,5 +274,5 @@ func (a *trackedAlert) restart(now time.Time) {
 // isOneOff reports whether the alert describes a past event. Such an alert times out, and its end is not sent.
 func (a *trackedAlert) isOneOff() bool {
 	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
-	return alert.Of(a.Alert.Code).Past && !lasting
+	return alert.Of(a.Alert.Code).Past && !lasting && !claimsOutage(a.Alert)
 }

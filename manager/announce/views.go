@@ -1,0 +1,97 @@
+package announce
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"roundtable/api/wire"
+)
+
+// A view is what one member observes itself. Members pass on the views that they hear, so a view travels exactly as far
+// as the log does. Members that can react to each other's messages therefore judge by the same facts: an alert is as
+// severe as its worst observer says, and production is out if anybody says so. They cannot contradict each other in
+// turns, whichever links have failed.
+type view struct {
+	Alerts     map[string]string `json:"alerts,omitempty"` // the severities of the open alerts, by key
+	Production production        `json:"production,omitempty"`
+
+	// Via lists the members that passed the view on. None accepts it a second time, so it cannot outlive its member.
+	Via []string `json:"via,omitempty"`
+}
+
+// views holds the views of several members, by their IDs.
+type views map[string]view
+
+// viewsOf returns the views in a member's report. An older release lists only the keys of its alerts, so it is taken to
+// see them as they were sent.
+func viewsOf(member string, r receiverReport) views {
+	if r.Views != nil {
+		return r.Views
+	}
+	v := view{Alerts: map[string]string{}}
+	for _, key := range r.Active {
+		sent := r.Log[key].Alert
+		if sent == nil {
+			continue
+		}
+		v.Alerts[key] = sent.Severity
+		if claimsOutage(*sent) {
+			v.Production = stopped
+		}
+	}
+	return views{member: v}
+}
+
+// hear adds the views that self got from a peer. Of several copies it keeps the one that came the shortest way.
+func (vs views) hear(self, peer string, heard views) {
+	for member, v := range heard {
+		if member == self || slices.Contains(v.Via, self) {
+			continue
+		}
+		known, isKnown := vs[member]
+		if isKnown && len(known.Via) < len(v.Via) {
+			continue
+		}
+		if member != peer {
+			v.Via = append(slices.Clip(v.Via), peer)
+		}
+		if !isKnown || cmp.Or(len(v.Via)-len(known.Via), slices.Compare(v.Via, known.Via)) < 0 {
+			vs[member] = v
+		}
+	}
+}
+
+// observe reports whether any member observes an alert.
+func (vs views) observe(key string) bool {
+	return vs.include(func(v view) bool { return v.Alerts[key] != "" })
+}
+
+// observeCritical reports whether an alert is critical for any member.
+func (vs views) observeCritical(key string) bool {
+	return vs.include(func(v view) bool { return v.Alerts[key] == wire.Critical })
+}
+
+// agreeOnProducing reports whether some member sees production, and none sees an outage.
+func (vs views) agreeOnProducing() bool {
+	seen := vs.include(func(v view) bool { return v.Production == producing })
+	return seen && !vs.include(func(v view) bool { return v.Production == stopped })
+}
+
+func (vs views) include(matches func(view) bool) bool {
+	for _, v := range vs {
+		if matches(v) {
+			return true
+		}
+	}
+	return false
+}
+
+// keys returns the sorted keys of the alerts that any member observes.
+func (vs views) keys() (keys []string) {
+	for _, v := range vs {
+		keys = slices.AppendSeq(keys, maps.Keys(v.Alerts))
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
