@@ -122,3 +122,36 @@ func TestVirtualNewsOfManyMembersFitsTheSmallestMTU(t *testing.T) {
 		t.Errorf("got a packet of %d bytes, want at most %d", longest, limit)
 	}
 }
+
+func TestVirtualADeafMembersAlertEndsOnTheOthers(t *testing.T) {
+	var raised atomic.Bool
+	prepare := func(w *world) {
+		w.prepare = func(c *cluster.Config) {
+			c.Alerts = func() []health.Alert {
+				if raised.Load() {
+					return []health.Alert{{Code: "passing"}}
+				}
+				return nil
+			}
+		}
+	}
+	virtualOf(t, 0, prepare, func(w *world) error {
+		if err := errors.Join(w.put("m1"), w.put("m2"), w.put("m3")); err != nil {
+			return err
+		}
+		alertsAfter := func(raise bool) int {
+			raised.Store(raise)
+			for range 20 {
+				w.members["m2"].Publish(health.Report{})
+				time.Sleep(500 * time.Millisecond)
+			}
+			return len(w.members["m1"].Peers()["m2"].Alerts)
+		}
+		alertsAfter(false)
+		w.hub.Cut("m1", "m2")
+		if during, after := alertsAfter(true), alertsAfter(false); during != 1 || after != 0 {
+			return fmt.Errorf("got %d alerts and then %d, want 1 and then 0", during, after)
+		}
+		return nil
+	})
+}

@@ -32,8 +32,9 @@ type beat struct {
 
 // exchange is the state of the heartbeats and documents between this manager and another.
 type exchange struct {
-	split        bool      // the peer accepts reports in two parts (see splitReport)
-	acknowledged checksums // our documents that the peer has received
+	split        bool               // the peer accepts reports in two parts (see splitReport)
+	acknowledged checksums          // our documents that the peer has received
+	outdated     [numDocuments]bool // another version was sent after that acknowledgement
 
 	arriving      [numDocuments]assembly
 	received      checksums
@@ -49,6 +50,7 @@ type recipient struct {
 	node                   memberlist.Node
 	split                  bool
 	acknowledged, received checksums
+	outdated               [numDocuments]bool
 }
 
 // exchangeWith returns the exchange with a manager, creating it if necessary. The caller holds mu.
@@ -100,6 +102,7 @@ func (g *gossip) sendBeat(legacyAlerts bool) {
 	documents := [numDocuments]document{
 		docDetails: g.document(details), docAlerts: g.document(alerts), docNotifications: newDocument(report.Told),
 	}
+	g.forgetOutdatedAcknowledgements(documents)
 	for _, to := range recipients {
 		report.At = g.cfg.Now().UnixMilli() // peers compare their clocks with this
 		if !to.split {
@@ -115,12 +118,24 @@ func (g *gossip) sendBeat(legacyAlerts bool) {
 	}
 }
 
+// forgetOutdatedAcknowledgements is called before documents are sent. A peer that gets another version no longer has the
+// one that it acknowledged, even if this manager never hears so. That version must be sent again if it returns.
+func (g *gossip) forgetOutdatedAcknowledgements(documents [numDocuments]document) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, x := range g.exchanges {
+		for kind, d := range documents {
+			x.outdated[kind] = x.outdated[kind] || d.sum != x.acknowledged[kind]
+		}
+	}
+}
+
 // recipients returns the live managers. The caller holds mu.
 func (g *gossip) recipients() (list []recipient) {
 	for id, n := range g.live {
 		if id != g.id && !g.banned(id) {
 			x := g.exchangeWith(id)
-			list = append(list, recipient{n, x.split, x.acknowledged, x.received})
+			list = append(list, recipient{n, x.split, x.acknowledged, x.received, x.outdated})
 		}
 	}
 	return list
@@ -136,7 +151,7 @@ func (g *gossip) document(v any) document {
 
 func (g *gossip) sendDocuments(to *recipient, documents [numDocuments]document) {
 	for kind, d := range documents {
-		if d.sum == to.acknowledged[kind] {
+		if d.sum == to.acknowledged[kind] && !to.outdated[kind] {
 			continue
 		}
 		if len(d.data) > maxDocumentSize {
@@ -179,6 +194,7 @@ func (g *gossip) receive(packet []byte) {
 	x := g.exchangeWith(b.ID)
 	x.split = true
 	copy(x.acknowledged[:], b.Has)
+	clear(x.outdated[:])
 	g.recordAlerts(b.ID, x.alerts, now)
 	if b.Liveness != nil {
 		x.liveness, x.livenessAt = b.Liveness, now
