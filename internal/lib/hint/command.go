@@ -5,16 +5,34 @@ import (
 	"strings"
 )
 
-// command matches a roundtable command in a shell line, or after a colon or semicolon in a message. It captures the
-// preceding text and the arguments.
-var command = regexp.MustCompile(`(^|\(|[|;:&] |ssh \S+ )roundtable((?: [^\s|;&()]*[^\s|;&(),.:])+)`)
+// command matches a roundtable command in a shell line, after a colon or semicolon in a message, or after a word such
+// as "run". It captures that word, if any, and the arguments.
+var command = regexp.MustCompile(
+	`(?:^|\(|[|;:&] |ssh \S+ |\b(run|use|see|with|and|or|then) )roundtable((?: [^\s|;&()]*[^\s|;&(),.:])+)`)
+
+// sentenceResumes matches the first word after a command in mid-sentence. "on" is also an argument of maintenance.
+var sentenceResumes = regexp.MustCompile(
+	` (?:and|or|then|there|again|first|instead|with|to|in|for|if|on (?:its|the|that|this|each|every))(?: |$)`)
 
 // EditCommands rewrites the arguments of each roundtable command in a message. edit receives them with a leading space.
 func EditCommands(text string, edit func(args string) string) string {
-	return command.ReplaceAllStringFunc(text, func(match string) string {
-		parts := command.FindStringSubmatch(match)
-		return parts[1] + "roundtable" + edit(parts[2])
-	})
+	var edited strings.Builder
+	for {
+		match := command.FindStringSubmatchIndex(text)
+		if match == nil {
+			return edited.String() + text
+		}
+		start, end := match[4], match[5]
+		midSentence := match[2] >= 0
+		if rest := sentenceResumes.FindStringIndex(text[start:end]); midSentence && rest != nil {
+			end = start + rest[0]
+		}
+		edited.WriteString(text[:start])
+		if start < end {
+			edited.WriteString(edit(text[start:end]))
+		}
+		text = text[end:]
+	}
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
