@@ -152,7 +152,7 @@ func (j job) checkProgress() {
 		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
 			Detail("%s", reasonSuffix(postponed[len(postponed)-1].Text)).
 			SinceAbout(cmp.Or(j.Succeeded, postponed[0].Ended))
-	case j.followsChain() && blocksTime(lag) > period(j.Job)+maxExtraLag:
+	case j.followsChain() && blocksTime(lag) > j.longestPause()+maxExtraLag:
 		j.add(wire.AlertJobBehind, "job %s is far behind the chain", id).
 			Detail(", by %d blocks (%s)%s", lag, meter.FormatDuration(blocksTime(lag)), reasonSuffix(o.Waits))
 	}
@@ -174,9 +174,17 @@ func (j job) isPostponed() bool {
 	return j.Firing != nil && slices.ContainsFunc(j.Firing.Pieces, later)
 }
 
-// followsChain reports whether the job should keep up with the chain. A bounded range may start years in the past.
+// followsChain reports whether the job should keep up with the chain. A bounded range may start years in the past,
+// and nothing says how often an event or another job starts a run.
 func (j job) followsChain() bool {
-	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
+	when := j.Spec.When
+	triggered := when.On != "" || when.Follows != "" || when.AtBlock != 0
+	return j.Spec.HasRange() && j.Spec.Range.To == 0 && !triggered
+}
+
+// longestPause returns how far apart two runs can be without a fault.
+func (j job) longestPause() time.Duration {
+	return period(j.Job) + time.Duration(j.Spec.Jitter)*time.Millisecond
 }
 
 func (j job) checkDropped() {
