@@ -104,34 +104,43 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 // failover, so it has no grace period.
 func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	const handoffOnly = ": only a planned handoff can make it the holder"
-	inMaintenance := func(e fsm.Event) bool { return e.Details().Maintenance }
-	paused := func(e fsm.Event) bool { return e.Details().Paused }
 	if c := s.State.Cluster; c.Maintenance {
 		alerts.Add(wire.AlertMaintenance, "maintenance is on").optionalDetail(" until ", timeText(c.MaintenanceUntil)).
 			Detail(": automatic failover is OFF").
-			SinceAbout(s.enabledSince("cluster.set", c.Name, inMaintenance)).Severity(wire.Warning)
+			SinceAbout(s.maintenanceSince("cluster.set", c.Name)).Severity(wire.Warning)
 	}
 	for _, id := range s.State.MemberIDs() {
 		m := s.State.Members[id]
 		if m.Maintenance {
 			alerts.Add(wire.AlertMaintenance, "member %s is in maintenance", id).
 				optionalDetail(" until ", timeText(m.Until)).Detail(handoffOnly).Member(id).
-				SinceAbout(s.enabledSince("member.set", id, inMaintenance)).Planned(m.Until != 0).
+				SinceAbout(s.maintenanceSince("member.set", id)).Planned(m.Until != 0).
 				Hint("roundtable maintenance off --member %s", id)
 		}
 		if m.Paused {
 			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).
-				Member(id).Subject("production").SinceAbout(s.enabledSince("member.set", id, paused)).
+				Member(id).Subject("production").SinceAbout(s.pausedSince(id)).
 				Detail("; to resume, POST /v1/safely_resume_production to the member that should produce").Hint("")
 		}
 	}
 }
 
-// enabledSince returns when a setting was enabled, according to the history events with the given kind and subject. It
+// maintenanceSince is enabledSince for maintenance, which an event of the given kind sets, and which can also expire.
+func (s *Snapshot) maintenanceSince(kind, subject string) int64 {
+	on := func(e fsm.Event) bool { return e.Details().Maintenance }
+	return s.enabledSince(subject, on, kind, "maintenance.ended", "member.removed")
+}
+
+func (s *Snapshot) pausedSince(id string) int64 {
+	on := func(e fsm.Event) bool { return e.Details().Paused }
+	return s.enabledSince(id, on, "member.set", "member.removed")
+}
+
+// enabledSince returns when a setting was enabled, according to the history events with the given subject and kinds. It
 // returns 0 unless the latest event shows the setting as on.
-func (s *Snapshot) enabledSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
+func (s *Snapshot) enabledSince(subject string, on func(fsm.Event) bool, kinds ...string) (at int64) {
 	for _, e := range slices.Backward(s.State.History) {
-		if e.Kind != kind || e.Subject != subject {
+		if !slices.Contains(kinds, e.Kind) || e.Subject != subject {
 			continue
 		}
 		if !on(e) {
