@@ -84,11 +84,18 @@ func (m *manager) memberAt(address string) (member string, ok bool) {
 // signRequestTimeout limits each request to a member.
 const signRequestTimeout = 5 * time.Second
 
+// catchUpTimeout allows for raft, which retries a returning follower within 10 s. It leaves time for one request.
+const catchUpTimeout = 14 * time.Second
+
 // requestCertificate requests a signature from another member that has the CA's key.
 func (m *manager) requestCertificate(ctx context.Context, request []byte) (security.Issued, error) {
 	// A new address needs a certificate right at the start, when the state has no members yet, or their old addresses.
 	// Without a leader, those that it has are still worth asking.
-	current, cancel := context.WithTimeout(ctx, signRequestTimeout)
+	wait := signRequestTimeout
+	if state, _ := m.cluster.View(); len(state.Members) < 2 {
+		wait = catchUpTimeout // a failure would be reported until the next attempt, a minute later
+	}
+	current, cancel := context.WithTimeout(ctx, wait)
 	_ = m.cluster.Barrier(current)
 	cancel()
 	state, _ := m.cluster.View()
