@@ -300,6 +300,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-jobneedsattention
       - alert: ChainLost
         expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="chain_lost", severity="critical"})
+        for: 15s
         labels: {severity: critical}
         annotations:
           summary: 'The nodes of {{ $labels.cluster }} have lost the chain'

@@ -305,6 +305,21 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
+		name: "one without a quorum sees our windows signed", quiet: "3m", end: "30m",
+		fires: []string{"StatusAlert/warning"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_lease_held", "", "1x11 0"+forever)
+			s.one("m2", "roundtable_raft_leader_known", "", "1x11 0"+forever)
+			s.alert("no_leader", "warning", "_x12 1"+forever)
+		},
+	},
+	{
+		name: "the chain seems lost while the nodes return", quiet: "1m5s", end: "5m",
+		turn: func(s series) {
+			s.alert("chain_lost", "critical", "_x12 1 1 0"+forever)
+		},
+	},
+	{
 		name: "the chain is lost", quiet: "55s", end: "1m20s", fires: []string{"ChainLost/critical"},
 		turn: func(s series) {
 			s.alert("chain_lost", "critical", "_x12 1"+forever)
