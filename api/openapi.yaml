@@ -1587,6 +1587,7 @@ components:
         no_producer: {type: boolean, description: "The cluster has only relays and API nodes; its lease and round are empty"}
         serving: {type: array, items: {type: string}, description: "The relays that are synced and in service"}
         host_losses: {type: array, items: {$ref: "#/components/schemas/HostLoss"}, description: "By member; absent if the responding member cannot tell"}
+        standing: {type: string, enum: [catching_up, removed, chain_only], description: "What limits the responding member's knowledge, if anything. With chain_only, it has no quorum but sees our last window signed"}
         planned_handoffs: {type: array, items: {$ref: "#/components/schemas/Plan"}, description: "Scheduled handoffs, the next one first; absent if there is none"}
         jobs: {$ref: "#/components/schemas/JobSummary"}
         signing: {$ref: "#/components/schemas/Signing"}

@@ -22,6 +22,7 @@ type source struct {
 	started     time.Time
 	raftPeers   raftPeerCache
 	remoteMarks remoteMarks
+	rejoin      rejoinWatch
 }
 
 func newSource(cfg *Config) *source {
@@ -63,6 +64,9 @@ func (s *source) quickSnapshot() *status.Snapshot {
 	}
 	v.State, _ = c.Cluster.View()
 	v.Leader, _ = c.Cluster.Leader()
+	v.Removed = c.Cluster.Removed()
+	s.rejoin.observe(v)
+	v.Rejoining = s.rejoin.rejoining(v)
 	v.CertificateEnds, v.CertificateProblem = c.Certificate()
 	// *control.Manager has these two methods. Adding them to Control would break other implementations.
 	if m, ok := c.Control.(ownCounter); ok {

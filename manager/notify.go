@@ -50,6 +50,7 @@ func (m *manager) newAnnouncer() *announce.Announcer {
 			return state
 		},
 		Snapshot: func() *status.Snapshot { return m.status.Snapshot() },
+		Removed:  func() bool { return m.cluster.Removed() },
 		Peers:    func() map[string]health.Peer { return m.cluster.Peers() },
 		Leader: func() string {
 			leader, _ := m.cluster.Leader()

@@ -116,6 +116,7 @@ func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
 			r.Check(s, alerts)
 		}
 		e.lastKnown.reraise(s, alerts)
+		s.dropUnfounded(alerts)
 		s.makeHintsSafe(alerts)
 	})
 	e.lastKnown.record(s, list)

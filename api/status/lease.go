@@ -90,6 +90,8 @@ func (s *Snapshot) leaseReason() string {
 	stale := s.LeaseCause == control.LeaseHeld && !s.Held() // a new leader has not decided yet
 	elsewhere := control.Elsewhere(s.State, s.Peers, s.slot())
 	switch {
+	case s.Removed:
+		return removedText
 	case s.leaseIsInTheFuture():
 		return s.futureLeaseReason()
 	case s.holderSilent():

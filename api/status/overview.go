@@ -16,6 +16,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 		Alarms: []string{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{},
 		FinalizerKeys: map[string][]string{}, Finality: new(s.Finality()), Jobs: s.jobSummary(),
 	}
+	o.Standing = s.Standing()
 	o.NoProducer, o.Serving = s.NoProducer(), s.Serving()
 	o.Handoffs, o.HostLosses = plannedHandoffs(s.State), s.HostLosses()
 	for _, a := range o.Alerts {

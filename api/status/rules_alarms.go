@@ -81,9 +81,16 @@ func (n *lastHeadTimes) update(s *Snapshot) map[string]int64 {
 // that have no alarm. heads is the result of lastHeadTimes.update.
 func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 	applies := map[alertKey]bool{}
+	removed := map[string]bool{} // members that were removed after the current event
 	for _, e := range slices.Backward(s.State.History) {
+		if e.Kind == "member.removed" {
+			removed[e.Subject] = true
+		}
 		name, isAlarm := alarmName(e)
 		if !isAlarm || name == "finality" { // checkFinality reports finality from current data
+			continue
+		}
+		if removed[e.Subject] && name != "doubled" { // a replacement may have the same ID, but not the same fault
 			continue
 		}
 		key, problem := alertKey{code: e.Kind, subject: e.Subject}, problemOf(e)

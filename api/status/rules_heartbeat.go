@@ -17,6 +17,9 @@ import (
 // only has to be ready to sign. Anything unknown counts as not producing. In a cluster without a producer, a node must
 // serve recent blocks instead.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
+	if s.Removed {
+		return false, removedText
+	}
 	if s.NoProducer() {
 		current := func(id string) bool { return !s.hasOldHead(s.Peers[id].Report) }
 		if !slices.ContainsFunc(s.Serving(), current) {

@@ -19,6 +19,9 @@ func (s *Snapshot) risksWithout(member string) []wire.Risk {
 // HostLosses returns the risks of losing each member's host; nil in an outage, or if this member cannot assess the
 // others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
+	if s.Standing() != "" {
+		return nil
+	}
 	if _, lost := s.chainIsolation(); lost || !s.Held() && len(s.Serving()) == 0 ||
 		s.stateIsStale() || s.receivesNoGossip(s.Self) {
 		return nil

@@ -17,6 +17,10 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	if s.logProblem(s.Self) != "" && s.anotherMemberProducing() {
 		return // only this member's state is stale, which checkLogs reports
 	}
+	if s.signedWithoutQuorum() {
+		s.addSignedWithoutQuorum(alerts)
+		return
+	}
 	if s.quorumLost() { // first, since it causes the other alerts
 		s.addQuorumLost(alerts)
 	}
@@ -40,8 +44,27 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	}
 }
 
-// addQuorumLost names the voters that this member can reach, and how many of the others must come back.
+// addSignedWithoutQuorum only warns, and does not mention recover: the other members may be producing.
+func (s *Snapshot) addSignedWithoutQuorum(alerts *Alerts) {
+	const signed = ", but our last window was signed"
+	if s.quorumLost() {
+		s.describeVoters(alerts.Add(wire.AlertNoLeader, "quorum lost here"+signed).Severity(wire.Warning))
+		return
+	}
+	s.checkElections(alerts)
+	alerts.Add(wire.AlertNoLeader, "no raft leader is known here"+signed).
+		Detail(": check this member's connections to the others").
+		optionalDetail("; ", s.wrongClockText(s.Self)).Severity(wire.Warning)
+}
+
 func (s *Snapshot) addQuorumLost(alerts *Alerts) {
+	d := alerts.Add(wire.AlertNoLeader, "quorum lost")
+	s.describeVoters(d)
+	d.Detail("; only if the majority is lost for good: roundtable recover")
+}
+
+// describeVoters names the voters that this member can reach, and how many of the others must come back.
+func (s *Snapshot) describeVoters(d *Draft) {
 	var up, down []string
 	for _, id := range s.voters() {
 		if id == s.Self || s.Peers[id].Alive {
@@ -50,7 +73,6 @@ func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 			down = append(down, id)
 		}
 	}
-	d := alerts.Add(wire.AlertNoLeader, "quorum lost")
 	if len(up) == 0 {
 		d.Detail(": no voter is reachable")
 	} else {
@@ -62,7 +84,6 @@ func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 	default:
 		d.Detail("; start or reconnect %d of %s", missing, strings.Join(down, ", "))
 	}
-	d.Detail("; only if the majority is lost for good: roundtable recover")
 }
 
 // addYielded reports that a node outside the cluster is producing. The alert becomes a warning if that node misses our

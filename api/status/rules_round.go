@@ -57,13 +57,14 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 	series := map[string]slotloss.Series{} // by producer
 	history := func() []*incident { return known.of(s.State.History) }
 	urgent, ongoing := false, false
+	signedElsewhere := s.signedWithoutQuorum()
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()
 		if s.age(at) >= recentPeriod {
 			continue
 		}
 		due += w.Due
-		nobodySigns := !s.Held() && s.State.Yielded == nil
+		nobodySigns := !s.Held() && s.State.Yielded == nil && !signedElsewhere
 		ongoing = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
 		if series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed); w.Missed == 0 {
 			continue

@@ -127,7 +127,8 @@ func fullnessText(r health.Room) string {
 // only if space is tight on the holder, which means that the watchdog found no standby to hand off to.
 func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
 	if r.Exhausted {
-		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(s.Held())
+		producing := s.Held() || s.signedWithoutQuorum()
+		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(producing)
 	}
 	d.Detail(": %s are left until nodeos stops", meter.FormatSize(int64(r.Left)<<20)).Member(id)
 	if !r.Tight {

@@ -22,6 +22,9 @@ type Snapshot struct {
 	State  *fsm.State
 	Peers  map[string]health.Peer // by member ID, including Self
 
+	Removed   bool // an operator has removed the local member, so State no longer changes
+	Rejoining bool // it has just found a leader again, but State is still the one from before
+
 	Leader    string // "" if unknown
 	Leading   bool
 	Led       bool // a leader was known within the last second

@@ -19,6 +19,9 @@ type Overview struct {
 	Members     []Member    `json:"members"`
 	Operations  []Operation `json:"operations"` // running operations only
 
+	// Standing says what limits the responding member's knowledge. It is empty otherwise, and from older managers.
+	Standing string `json:"standing,omitempty"`
+
 	Handoffs []Plan `json:"planned_handoffs,omitempty"` // soonest first
 
 	HostLosses []HostLoss `json:"host_losses,omitempty"` // one per member; omitted if unknown to this member
@@ -36,6 +39,13 @@ type Overview struct {
 
 	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
 }
+
+// Values of Overview.Standing.
+const (
+	StandingCatchingUp = "catching_up" // it has just started or reconnected; the rest may be out of date
+	StandingRemoved    = "removed"     // an operator has removed it; the rest of the overview is out of date
+	StandingChainOnly  = "chain_only"  // it has no quorum, but the chain shows that our last window was signed
+)
 
 // Signing shows which block signing keys the chain requires for our producers, and which members have them.
 type Signing struct {

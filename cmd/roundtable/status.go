@@ -33,7 +33,7 @@ code:
   0  OK: no alerts, or only informational ones
   1  WARNING: the cluster is less able to survive a failure
   2  CRITICAL: production is at risk, or a slot was signed twice
-  3  UNKNOWN: no member answered
+  3  UNKNOWN: no member answered, or it is still catching up after a start
 
 In a crontab, this sends mail only when something is wrong:
 
@@ -94,11 +94,17 @@ func alertsOf(o wire.Overview, home string) []wire.Alert {
 // isHeld reports whether any member may sign now.
 func isHeld(l wire.Lease) bool { return l.Epoch > 0 && !l.Released && l.SlotsLeft >= 0 }
 
+// catchingUp takes the place of a severity while the member cannot tell yet whether anything is wrong.
+const catchingUp = "catching up"
+
 // nagios maps a severity to the exit code and status word of a Nagios plugin.
 var nagios = map[string]struct {
 	code int
 	word string
-}{"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"}, "unknown": {3, "UNKNOWN"}}
+}{
+	"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"},
+	"unknown": {3, "UNKNOWN"}, catchingUp: {3, "UNKNOWN"},
+}
 
 // checkStatus implements status --check. It prints no notices: the output must be one line, and an unreachable member
 // already raises an alert.
@@ -120,6 +126,9 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
 	severity, text := worstAlert(list)
+	if o.Standing == wire.StandingCatchingUp && severity == wire.Info {
+		severity = catchingUp
+	}
 	return reportCheck(con, severity, text, list)
 }
 
@@ -148,7 +157,7 @@ func reportUnknown(con *console, err error) error {
 // reportCheck prints a Nagios status line, or machine-readable alerts, and returns the severity's exit code.
 func reportCheck(con *console, severity, text string, list []wire.Alert) error {
 	result := nagios[severity]
-	if result.code >= nagios[wire.Critical].code {
+	if result.code >= nagios[wire.Critical].code && severity != catchingUp {
 		text += "; " + hint.Runbook
 	}
 	text = strings.NewReplacer("|", "/", "\n", " ").Replace(exit.Scrub(text)) // Nagios reads performance data after a |

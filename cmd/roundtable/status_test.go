@@ -31,6 +31,11 @@ func TestCheck(t *testing.T) {
 	info, warning, critical := wire.Alert{Code: "maintenance", Severity: wire.Info, Text: "maintenance is on"},
 		wire.Alert{Code: "member_down", Severity: wire.Warning, Text: "c | is\nnot alive"},
 		wire.Alert{Code: "no_holder", Severity: wire.Critical, Text: "no member may sign"}
+	starting := func(list ...wire.Alert) wire.Overview {
+		o := with(append(list, wire.Alert{Code: "catching_up", Severity: wire.Info, Text: "catching up"})...)
+		o.Standing = wire.StandingCatchingUp
+		return o
+	}
 	for name, tc := range map[string]struct {
 		o    wire.Overview
 		code int
@@ -41,6 +46,8 @@ func TestCheck(t *testing.T) {
 		"info":            {with(info), 0, "ROUNDTABLE OK - maintenance is on"},
 		"warning":         {with(info, warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
 		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more); " + hint.Runbook},
+		"catching up":     {starting(), 3, "ROUNDTABLE UNKNOWN - catching up"},
+		"a known fault":   {starting(warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
 		"an older member": {old, 1, "ROUNDTABLE WARNING - member c is not alive"},
 		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
 	} {

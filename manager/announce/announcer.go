@@ -40,6 +40,7 @@ type Config struct {
 	Peers    func() map[string]health.Peer
 	Leader   func() string           // "": none is known
 	Snapshot func() *status.Snapshot // used to report whether the cluster is producing; may be nil
+	Removed  func() bool             // whether an operator has removed this member; may be nil
 	File     string                  // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
@@ -118,7 +119,8 @@ type loop struct {
 
 func (l *loop) tick(ctx context.Context) {
 	now, c := l.cfg.Now(), l.cfg.Settings()
-	if !c.Notify.Active() {
+	removed := l.cfg.Removed != nil && l.cfg.Removed() // the others ignore it, so nobody would resolve its alerts
+	if !c.Notify.Active() || removed {
 		clear(l.receivers)
 		l.config = nil
 		l.report.Store(nil)

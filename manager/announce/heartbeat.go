@@ -81,10 +81,15 @@ func (h *Heartbeat) Run(ctx context.Context, snapshot func() *status.Snapshot) {
 			h.own.Store(nil)
 			continue
 		}
+		s := snapshot()
+		if s.Removed {
+			h.own.Store(nil)
+			continue
+		}
 		if h.own.CompareAndSwap(nil, &lastCall{}) {
 			h.newest = time.Now().Add(startupDelay - n.HeartbeatInterval.D())
 		}
-		if s := snapshot(); h.due(s, n.HeartbeatInterval.D()) && h.allowed(s) {
+		if h.due(s, n.HeartbeatInterval.D()) && h.allowed(s) {
 			h.send(ctx, n)
 		}
 	}

@@ -52,6 +52,14 @@ func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
 		}
 		return activity + " on " + strings.Join(members, ", ") + "."
 	}
+	switch standing := s.Standing(); {
+	case standing == wire.StandingChainOnly && newProblem:
+		return "Still producing: our last window was signed."
+	case standing == wire.StandingChainOnly:
+		return "Producing: our last window was signed."
+	case standing != "" && !s.NoProducer():
+		return productionUnknown
+	}
 	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
 	byStart := func(a, b wire.Window) int { return cmp.Compare(a.First, b.First) }
 	window := slices.MaxFunc(append([]wire.Window{{}}, s.Round().Windows...), byStart) // the latest, if any

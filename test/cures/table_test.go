@@ -105,6 +105,7 @@ var reasons = map[string]string{
 	"it is a note, and nothing is wrong": "node_working produced_outside upgrade_unfinalized member_unconfirmed vote_taken",
 	"it records an event, and ends with time rather than by a cure": "alarm.doubled alarm.superseded alarm.diverged " +
 		"alarm.disk alarm.blocks alarm.join slots_missed job_events_dropped",
+	"it ends by itself within a minute of a start":                                    "catching_up",
 	"it stays for five minutes after its cure; the live keys' rows change its limits": "requests_refused",
 	"it passes within seconds, or becomes no_holder or no_leader":                     "holder_paused holder_silent no_majority",
 	"its advice is to wait, or to repair a host, a network or the chain": "management_stopped leader_flapping " +

@@ -37,6 +37,18 @@ func TestStates(t *testing.T) {
 		{"unfit", still, "Standby m2 is not fit.", "▲ eos · Still producing, on m1: standby m2 is not fit", unfitStandby()},
 		{"warning", still, "Member m3 is not alive.", "member m3 is not alive", lostMember()},
 		{"critical", unknown, "Member m1 cannot reach a majority of the members.", "▲ eos · Production unknown", lostQuorum()},
+		{
+			"chain-only", "Still producing: our last window was signed.", "Quorum lost here.", "▲ eos · Still producing",
+			limited(wire.StandingChainOnly, newAlert(wire.Warning, "", "quorum lost here", "")),
+		},
+		{
+			"removed", unknown, "Member m1 was removed from the cluster.", "▲ eos · Production unknown",
+			limited(wire.StandingRemoved, newAlert(wire.Warning, "m1", "this member was removed from the cluster", "")),
+		},
+		{
+			"catching-up", unknown, "Member m1 is catching up with the cluster.", "Production unknown",
+			limited(wire.StandingCatchingUp, newAlert(wire.Info, "m1", "this member is catching up with the cluster", "")),
+		},
 		{"new", stopped, "The cluster has no configuration yet.", "▲ Not producing", unconfigured()},
 	} {
 		s := newFakeServer(t, tc.state)
@@ -54,6 +66,14 @@ func TestStates(t *testing.T) {
 		}
 		b.use(laptop, "dark")
 	}
+}
+
+// limited returns the overview of a member without a leader that has the given standing.
+func limited(standing string, a wire.Alert) *wire.Overview {
+	o := lostQuorum()
+	o.Standing = standing
+	o.Alerts = []wire.Alert{a}
+	return o
 }
 
 func TestUnknownIsNotShownAsGood(t *testing.T) {

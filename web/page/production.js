@@ -35,9 +35,12 @@ export function seesMajority(o) {
 const no = (why, tone = 'critical') => ({answer: 'no', why, tone})
 const unknown = (why, tone = 'warning') => ({answer: 'unknown', why, tone})
 
-// productionOf returns 'yes' with the holder, or 'no' or 'unknown' with the reason and the page's minimum severity
-// (tone). A lease alone is no proof, since the holder's node may be unable to use it.
+// productionOf returns 'yes' with the holder if that is known, or 'no' or 'unknown' with the reason and the page's
+// minimum severity (tone). A lease alone is no proof, since the holder's node may be unable to use it.
 export function productionOf(o) {
+  if (o.standing === 'removed') return unknown(`member ${o.member} was removed from the cluster`)
+  if (o.standing === 'catching_up') return unknown(`member ${o.member} is catching up with the cluster`, 'calm')
+  if (o.standing === 'chain_only') return {answer: 'yes', holder: '', tone: 'warning'}
   if (o.no_producer) return o.serving ? {answer: 'yes', holder: o.serving.join(', '), tone: 'calm'} : no('no node serves', 'warning')
   const holder = o.members.find(m => m.id === holderOf(o))
   const production = holder ? withHolder(o, holder) : withoutHolder(o)

@@ -28,6 +28,7 @@ function headlineOf(o, production, troubled, where) {
   const doing = o.no_producer ? 'serving' : 'producing'
   if (production.answer === 'unknown') return unknownHeadline(o)
   if (production.answer === 'no') return production.elsewhere ? 'Not producing here.' : `Not ${doing}.`
+  if (!production.holder) return 'Still producing: our last window was signed.'
   return troubled ? `Still ${doing}, on ${where}.` : sentence(`${doing} on ${where}`)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
@@ -111,14 +112,28 @@ func (l *loss) checkMajority(severity, impact string) {
 		partitioned := func(other string) bool { return l.cannotReach(id, other) || l.cannotReach(other, id) }
 		return len(slices.DeleteFunc(slices.Clone(working), partitioned)) > len(l.Voters)/2
 	}
+	starting := slices.IndexFunc(working, l.justStarted)
 	switch {
 	case len(working) <= len(l.Voters)/2:
 		l.add(Majority, severity, "only %d of %d voters are working, and %s%s",
 			len(working), len(l.Voters), impact, faults)
-	case !slices.ContainsFunc(working, electable):
+	case slices.ContainsFunc(working, electable):
+	case starting >= 0:
+		l.add(Majority, severity, "%s has just started, and is not known to reach the other voters yet", working[starting])
+	default:
 		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))
 	}
+}
+
+// probeTime is how long the members may take to notice that a member which has started is reachable again.
+const probeTime = 10 * time.Second
+
+// justStarted reports whether the failed probes of a member may date from before its start.
+func (l *loss) justStarted(id string) bool {
+	m, r := l.State.Members[id], l.Peers[id].Report
+	catchingUp := r.Incarnation != m.Incarnation
+	return catchingUp || (m.Started != 0 && r.At-m.Started < probeTime.Milliseconds())
 }
 
 func (l *loss) cannotReach(from, to string) bool {

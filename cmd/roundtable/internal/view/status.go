@@ -22,6 +22,10 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 		w.Para("", "    ", hint.Runbook)
 	}
 	w.Line("")
+	if o.Standing == wire.StandingRemoved || o.Standing == wire.StandingCatchingUp {
+		printUnknownCluster(w, o)
+		return
+	}
 	purpose := "without a producer"
 	if o.NoProducer {
 		w.Para("", "serving   ", ServingLine(o))
@@ -57,6 +61,16 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 		purpose, cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
 	memberTable(w, o.Members, shown, false)
+}
+
+// printUnknownCluster replaces the overview of a member whose state is out of date.
+func printUnknownCluster(w *term.Printer, o wire.Overview) {
+	label := "holder    "
+	if o.NoProducer {
+		label = "serving   "
+	}
+	w.Para("", label, "unknown here; ask another member")
+	w.Para("", "cluster   ", fmt.Sprintf("%s; seen by %s at %s", OrDash(o.Cluster), OrDash(o.Member), Clock(o.At)))
 }
 
 // ServingLine lists the relays that are serving.
