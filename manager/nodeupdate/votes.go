@@ -16,6 +16,7 @@ import (
 	"roundtable/chain"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -76,7 +77,8 @@ func (v *votes) write(keys map[string]voteRecord) error {
 // voteSaveSlots is how far a key's last vote may advance before it is saved again.
 const voteSaveSlots = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
-// save copies the votes that nodeos has recorded: a key's first vote immediately, and later ones every `step` slots.
+// save syncs and copies the votes that nodeos has recorded: a key's first vote after each start immediately, since
+// nodeos truncates the file for it (fact 38), and later ones every `step` slots.
 func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	if len(keys) == 0 {
 		return nil
@@ -94,7 +96,9 @@ func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 	}
 	due := func(last map[string]chain.Slot) bool {
 		for key, slot := range last {
-			if old, known := v.keys[key]; !known || old.Folder != l.Finalizers || slot >= old.Slot+step {
+			old, known := v.keys[key]
+			firstOfRun := old.Slot == v.atStart[key].Slot && slot > old.Slot
+			if !known || firstOfRun || old.Folder != l.Finalizers || slot >= old.Slot+step {
 				return true
 			}
 		}
@@ -168,6 +172,27 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// prepareFirstVote lets a node that has never voted outlast a power loss just after its first vote, which leaves an empty
+// safety.dat. A start without that file is recorded as an empty list of keys. While the list stays empty, an empty
+// safety.dat is deleted: a power loss a moment earlier would have left none. In any other case an operator must decide.
+func (v *votes) prepareFirstVote(l node.Layout, keys []string) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if len(keys) == 0 || len(v.keys) > 0 {
+		return nil
+	}
+	if v.keys == nil {
+		if _, err := os.Lstat(l.SafetyFile()); errors.Is(err, fs.ErrNotExist) {
+			return v.write(map[string]voteRecord{})
+		}
+		return nil
+	}
+	if nodedirs.IsBlank(l.SafetyFile()) {
+		return durable.Remove(l.SafetyFile())
+	}
+	return nil
+}
+
 // markStart is called before each start of the node.
 func (v *votes) markStart() {
 	v.mu.Lock()
@@ -230,6 +255,9 @@ const maxReasonSize = 220
 // checkVotes blocks the start of a node that has lost its vote record. The caller holds u.mu.
 func (u *Updater) checkVotes(keys []string) error {
 	layout := u.voteLayout()
+	if err := u.votes.prepareFirstVote(layout, keys); err != nil {
+		return err
+	}
 	reason, _ := u.votes.lostReason(layout, keys)
 	if reason == "" {
 		u.votesLost = ""
