@@ -44,15 +44,39 @@ const (
 // holder). While the holder's new version or configuration is unproven, members without that change are preferred over
 // all others.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
-	return rankBy(s, peers, now, planned, Unfit, "")
+	return rankWith(s, peers, now, planned, Unfit, "", lossesForHandoff(s))
+}
+
+// lossesForHandoff is recentLosses, except that a member with a backup or restore counts as having lost the most. Those
+// losses are forgiven after one clean round, so only a failover lets them cost a backup.
+func lossesForHandoff(s *fsm.State) map[string]int {
+	lost := recentLosses(s)
+	worst := 0
+	for _, slots := range lost {
+		worst = max(worst, slots)
+	}
+	for id := range s.Members {
+		if hasBackupTask(s, id) {
+			lost[id] = worst
+		}
+	}
+	return lost
 }
 
 // unfitReason returns why a member cannot get the lease, or "".
 type unfitReason func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
 
-// rankBy is Rank with a custom fitness check. The leader, if given, comes last among members of equal priority [L14].
+// rankBy is Rank for a failover, with a custom fitness check. The leader, if given, comes last among members of equal
+// priority [L14].
 func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string) []Candidate {
-	best, lost := BestHead(s, peers), recentLosses(s)
+	return rankWith(s, peers, now, planned, unfit, leader, recentLosses(s))
+}
+
+func rankWith(
+	s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string,
+	lost map[string]int,
+) []Candidate {
+	best := BestHead(s, peers)
 	risky := trial.SharesHoldersRisk(s, peers)
 	var list []Candidate
 	for _, id := range s.MemberIDs() {

@@ -52,8 +52,10 @@ func (p *rollPlan) successor(tried, preferred []string) string {
 		if !c.Fit || c.ID == p.holder || !p.heardRecently(c.ID) {
 			continue
 		}
+		// A restart changes nothing on a node, so its preference is not worth a backup.
+		spared := p.op.Kind == fsm.KindRestart && p.backupOn(c.ID) != 0
 		r := 1
-		if slices.Contains(preferred, c.ID) {
+		if slices.Contains(preferred, c.ID) && !spared {
 			r += 2
 		}
 		if !slices.Contains(tried, c.ID) {
@@ -64,6 +66,16 @@ func (p *rollPlan) successor(tried, preferred []string) string {
 		}
 	}
 	return best
+}
+
+// backupOn returns the id of a running backup that would fail if a member became the holder, or 0.
+func (p *planView) backupOn(id string) uint64 {
+	for _, o := range p.state.RunningOperations() {
+		if o.Kind == fsm.KindBackup && o.Task.Member == id {
+			return o.ID
+		}
+	}
+	return 0
 }
 
 // moveProduction hands production to another member, if possible a preferred one. It is called when only the holder
@@ -148,6 +160,8 @@ func (p *rollPlan) handBack() decision {
 	switch reason := cmp.Or(p.notProducingReason(), p.absenceReason(to), p.unfitReason(to)); {
 	case slices.Contains(failed, to):
 		return stays(fmt.Sprintf("handoff %d: %s", last.ID, last.Reason))
+	case p.backupOn(to) != 0:
+		return stays(fmt.Sprintf("backup %d needs it as a standby", p.backupOn(to)))
 	case p.millis() > p.planDeadline()-fsm.PlanTime+handBackTimeout.Milliseconds():
 		return stays(cmp.Or(reason, "it was not ready in time"))
 	case reason != "":
