@@ -52,7 +52,7 @@ func (n *Node) followAdmission(ctx context.Context) {
 			continue
 		}
 		if failures == maxAdmissionFailures {
-			n.log.Warn("cannot read the node's transaction admission rules", logkey.Err, err)
+			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)
 		}
 		n.mu.Lock()
 		n.admission = admissionReading{digest, start}
