@@ -49,6 +49,7 @@ type backups struct {
 
 	collecting sync.Mutex // acquired before mu
 	local      notify.Value[capability.Snapshots]
+	reported   reportedBackups
 
 	mu      sync.Mutex
 	orphans map[string]bool // volume snapshots that cannot be released and were already logged

@@ -35,9 +35,7 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 			}
 			b.release(ctx, j)
 			b.dropSnapshot(j)
-			if j.Hooked {
-				b.postHook(ctx, j, outcomeFailed)
-			}
+			b.reportEnded(ctx, j)
 			if j.Volume != "" && b.cfg().Backup.VolumeDriver == "" {
 				continue // release has already logged this
 			}

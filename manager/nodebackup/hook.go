@@ -42,6 +42,10 @@ func (b *backups) postHook(ctx context.Context, j *journal, outcome string) {
 			logkey.Err, err)
 		return
 	}
+	b.runPostHook(ctx, hook, j, outcome)
+}
+
+func (b *backups) runPostHook(ctx context.Context, hook string, j *journal, outcome string) {
 	lines, err := b.runHook(context.WithoutCancel(ctx), hook, j, outcome)
 	if err != nil {
 		b.log.Error("the hook after an operation on a backup failed", logkey.Err, err)

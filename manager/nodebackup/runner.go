@@ -119,6 +119,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
 		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable, endNamedSource: s.endNamedSource,
 		alarm: alarm, readyTimeout: readyTimeout, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
+		reported: reportedBackups{opened: sys.now()},
 	}
 	return &Runner{backups: b, starter: s, data: data}, nil
 }
@@ -224,6 +225,13 @@ func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, report func(perce
 func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) error {
 	return r.backups.forget(ctx, needed)
 }
+
+// ReportFailures runs backup.post_hook for each of the failed backups that has not had it.
+func (r *Runner) ReportFailures(ctx context.Context, list []capability.FailedBackup) {
+	r.backups.reportFailures(ctx, list)
+}
+
+var _ capability.FailureReporter = (*Runner)(nil)
 
 // LocalSnapshots returns the state of the local chain snapshots. It never blocks.
 func (r *Runner) LocalSnapshots() capability.Snapshots { return r.backups.local.Load() }

@@ -46,9 +46,11 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 		if !c.upToDate(ctx) {
 			return // a stale state may be missing a running operation
 		}
+		s, _ := c.cluster.View() // read first, so that a backup's leftovers are gone before its hook runs
 		if err := c.backups.Forget(ctx, c.needed); err != nil && ctx.Err() == nil {
 			c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
 		}
+		c.failures.report(ctx, s)
 	}()
 	return 0
 }

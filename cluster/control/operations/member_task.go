@@ -28,10 +28,11 @@ type taskMember struct {
 	cleanup        *cleanupRun // the running cleanup, or nil; used only by Reconcile
 	lastCleanup    time.Time   // start of the last cleanup
 	inUseAtCleanup []string    // the backups that were in use at the last cleanup
+	failures       *failureReports
 }
 
 func newTaskMember(m *Coordinator) *taskMember {
-	c := &taskMember{}
+	c := &taskMember{failures: newFailureReports(m)}
 	c.stepRunner = newStepRunner(m, func(s *fsm.State) (fsm.Operation, fsm.Part, bool) {
 		return m.nextPart(s, func(o fsm.Operation) bool { return o.Task != nil }, taskUrgency)
 	})
