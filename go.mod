@@ -6,7 +6,7 @@ require (
 	connectrpc.com/connect v1.21.1
 	connectrpc.com/grpchealth v1.5.0
 	connectrpc.com/grpcreflect v1.3.1
-	filippo.io/age v1.4.0
+	filippo.io/age v1.4.0 // users have X25519 backup keys: take no version that refuses to encrypt for them
 	github.com/adhocore/gronx v1.20.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/cloudflare/circl v1.6.5

@@ -308,7 +308,8 @@ func (c *Config) Missing() error {
 			found.add(c, at+"encryption_key_file", "create one with: roundtable backup keygen", "is not an age identity file")
 		case mixesKeyTypes(keys, r.Recipients):
 			found.add(c, at+"recipients",
-				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file",
+				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file; "+
+					"roundtable backup keygen --classic makes the other kind",
 				"mix post-quantum and classic keys, which age does not support")
 		}
 	}

@@ -9,18 +9,12 @@ import (
 
 	"filippo.io/age"
 
+	"roundtable/internal/lib/agekey"
 	"roundtable/internal/lib/usertext"
 )
 
-// NewKey generates an age identity file with one identity, as age-keygen does, and returns it with its recipient.
-func NewKey(now time.Time) (text []byte, recipient string, err error) {
-	id, err := age.GenerateX25519Identity()
-	if err != nil {
-		return nil, "", fmt.Errorf("worker: generate a key: %w", err)
-	}
-	recipient = id.Recipient().String()
-	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", now.UTC().Format(time.RFC3339), recipient, id), recipient, nil
-}
+// NewKey generates an age identity file with one post-quantum identity, and returns it with its recipient.
+func NewKey(now time.Time) (text []byte, recipient string, err error) { return agekey.New(now) }
 
 // errKey does not quote the file, which may hold a mistyped key.
 var errKey = errors.New("it is not an age identity file")

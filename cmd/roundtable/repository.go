@@ -23,6 +23,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/durable"
+	"roundtable/internal/lib/agekey"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stuck"
 	"roundtable/meter"
@@ -252,7 +253,8 @@ func restoreDirectly(cmd *cobra.Command, con *console, f directRepository, id, f
 }
 
 func backupKeygenCommand() *cobra.Command {
-	return local(&cobra.Command{
+	var classic bool
+	cmd := local(&cobra.Command{
 		Use: "keygen FILE", Short: "Generate a repository encryption key", Args: cobra.ExactArgs(1),
 		Long: `Writes a new encryption key (an age identity) to FILE, and prints its public key (the age
 recipient). FILE must not exist yet, and is readable only by its owner. On every member, set the
@@ -260,7 +262,11 @@ repository's encryption_key_file to a copy of FILE. Keep another copy away from 
 the key, they cannot be read.`,
 		Example: "roundtable backup keygen /var/lib/roundtable/backup.key",
 	}, func(_ *cobra.Command, args []string, con *console) error {
-		text, recipient, err := worker.NewKey(con.now())
+		generate := worker.NewKey
+		if classic {
+			generate = agekey.NewClassic
+		}
+		text, recipient, err := generate(con.now())
 		if err != nil {
 			return err
 		}
@@ -279,4 +285,7 @@ the key, they cannot be read.`,
 			Recipient string `json:"recipient"`
 		}{args[0], recipient}, "%s", recipient)
 	})
+	cmd.Flags().BoolVar(&classic, "classic", false,
+		"make an X25519 key instead of a post-quantum one, for a repository that already has such a key")
+	return cmd
 }

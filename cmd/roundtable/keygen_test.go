@@ -1,0 +1,26 @@
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+func TestKeygenMakesBothKinds(t *testing.T) {
+	for flag, want := range map[string]struct{ recipient, identity string }{
+		"--classic=false": {`^age1pq1\w+\n$`, "\nAGE-SECRET-KEY-PQ-1"},
+		"--classic":       {`^age1\w{58}\n$`, "\nAGE-SECRET-KEY-1"},
+	} {
+		file := filepath.Join(t.TempDir(), "backup.key")
+		got := mustRun(t, "backup", "keygen", flag, file)
+		if !regexp.MustCompile(want.recipient).MatchString(got) {
+			t.Errorf("%s: got the recipient %.70q, want %s", flag, got, want.recipient)
+		}
+		if text := files.Read(t, file); !strings.Contains(text, want.identity) || !strings.Contains(text, got) {
+			t.Errorf("%s: the file lacks its recipient, or a key that begins with %q", flag, want.identity)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+// Package agekey generates the age identity files that encrypt backups. Each has one identity, in the format of
+// age-keygen.
+package agekey
+
+import (
+	"fmt"
+	"time"
+
+	"filippo.io/age"
+)
+
+// New returns a file with a post-quantum identity, and its recipient.
+func New(now time.Time) (text []byte, recipient string, err error) {
+	id, err := age.GenerateHybridIdentity()
+	if err != nil {
+		return nil, "", fmt.Errorf("generate a key: %w", err)
+	}
+	recipient = id.Recipient().String()
+	return format(now, recipient, id.String()), recipient, nil
+}
+
+// NewClassic is like New, with an X25519 identity. age does not encrypt for both kinds at once, so a repository that
+// has such a key can only get more of them.
+func NewClassic(now time.Time) (text []byte, recipient string, err error) {
+	id, err := age.GenerateX25519Identity()
+	if err != nil {
+		return nil, "", fmt.Errorf("generate a key: %w", err)
+	}
+	recipient = id.Recipient().String()
+	return format(now, recipient, id.String()), recipient, nil
+}
+
+func format(created time.Time, recipient, identity string) []byte {
+	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", created.UTC().Format(time.RFC3339), recipient, identity)
+}
