@@ -239,7 +239,7 @@ func TestRestorePrompt(t *testing.T) {
 	}
 }
 
-var keyShape = regexp.MustCompile(`^age1[a-z0-9]{58}\n$`)
+var keyShape = regexp.MustCompile(`^age1pq1[a-z0-9]{1000}[a-z0-9]+\n$`)
 
 // TestKeygen: the key file is private and never overwritten, and only the public key is printed.
 func TestKeygen(t *testing.T) {
