@@ -40,7 +40,10 @@ func logsCommand() *cobra.Command {
 		Use: "logs MEMBER", Short: "Show the log of a member's manager and nodeos", Args: cobra.ExactArgs(1),
 		Long: `Shows a member's recent log, without secrets. You can ask any member: it forwards the request, even
 without a quorum. On the host of a stopped manager, the command shows the saved log. Needs the
-operate role.`,
+operate role.
+
+Unless you pass --source nodeos, the line that nodeos logs for each block does not count toward
+--lines, and is left out on a terminal.`,
 		Example:           "roundtable logs m2\nroundtable logs m2 --follow --source nodeos\nroundtable logs m2 --since 1h --level warn",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
