@@ -230,7 +230,7 @@ func TestLeaseExtensionsDoNotSuppressKeepAlives(t *testing.T) {
 		go func() {
 			for last := slotNow + 5; time.Since(start) < 4*keepAliveInterval; last++ {
 				w.apply(t, fsm.Extend{Epoch: 1, Incarnation: strings.Repeat("a", 32), Last: last})
-				time.Sleep(500 * time.Millisecond)
+				time.Sleep(2 * time.Second) // Now stands still, so faster extensions would raise an alert about the clock
 			}
 		}()
 		for i := range 3 {
