@@ -251,7 +251,12 @@ func TestAlertEvents(t *testing.T) {
 		s.cfg.Now = func() time.Time { return now.Add(time.Since(start)) }
 		state := *w.state
 		state.Lease.Last += 1000
-		w.change(func(w *world) { w.state = &state })
+		holder := w.peers["a"]
+		holder.Report.At = state.Lease.Last.UnixMilli() // or else a lease that long counts as granted by a wrong clock
+		w.change(func(w *world) {
+			w.state = &state
+			w.peers["a"] = holder
+		})
 		stream := subscribe(t, serve(t, s), "/cluster/events")
 		want := func(within time.Duration, codes ...string) {
 			t.Helper()
