@@ -32,7 +32,7 @@ code:
 
   0  OK: no alerts, or only informational ones
   1  WARNING: the cluster is less able to survive a failure
-  2  CRITICAL: production is at risk, or a slot was signed twice
+  2  CRITICAL: production is at risk, a slot was signed twice, or the member has no quorum
   3  UNKNOWN: no member answered, or it is still catching up after a start
 
 In a crontab, this sends mail only when something is wrong:
@@ -126,8 +126,11 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
 	severity, text := worstAlert(list)
-	if o.Standing == wire.StandingCatchingUp && severity == wire.Info {
+	switch {
+	case o.Standing == wire.StandingCatchingUp && severity == wire.Info:
 		severity = catchingUp
+	case o.Standing == wire.StandingRemoved, o.Standing == wire.StandingChainOnly:
+		severity = wire.Critical // whatever the cluster does, this member cannot sign
 	}
 	return reportCheck(con, severity, text, list)
 }

@@ -36,6 +36,11 @@ func TestCheck(t *testing.T) {
 		o.Standing = wire.StandingCatchingUp
 		return o
 	}
+	outside := func(standing string) wire.Overview {
+		o := with(wire.Alert{Code: "no_leader", Severity: wire.Warning, Text: "alone"})
+		o.Standing = standing
+		return o
+	}
 	for name, tc := range map[string]struct {
 		o    wire.Overview
 		code int
@@ -48,6 +53,8 @@ func TestCheck(t *testing.T) {
 		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more); " + hint.Runbook},
 		"catching up":     {starting(), 3, "ROUNDTABLE UNKNOWN - catching up"},
 		"a known fault":   {starting(warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
+		"cut off":         {outside(wire.StandingChainOnly), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
+		"removed":         {outside(wire.StandingRemoved), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
 		"an older member": {old, 1, "ROUNDTABLE WARNING - member c is not alive"},
 		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
 	} {
