@@ -1,10 +1,8 @@
 package announce
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -13,323 +11,300 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/health"
-	"roundtable/config"
 	"roundtable/internal/feature/alert"
 	"roundtable/test/seed"
 )
 
-// The rule that the model enforces: if production has been out for outageLimit, and any member could reach the receiver
-// during that time, the receiver's last message says so. After all has been well for longestWait, nothing is open.
+// The three rules. The first two bind a member that has been able to reach the receiver, and to see whether we produce,
+// for ruleLimit. The second one also requires that news of the false message can have reached that member.
 const (
-	outageLimit = 120                                             // seconds
-	longestWait = int((maxResolveDelay + maxRetry) / time.Second) // and the senders' delays, which outageLimit covers
-	never       = 1 << 40
+	ruleOutage   = "rule 1" // if production has been out for ruleLimit, the last message says so
+	ruleRecovery = "rule 2" // if it has been fine for that long, the last message says that, and no incident denies it
+	ruleQuiet    = "rule 3" // while no fact changes, nothing is sent but the repeats
+	ruleEnds     = "ends"   // an alert is resolved when it is over, and not before
+
+	ruleLimit = 120 // seconds
 )
 
-// A fact is a problem that comes and goes, and what the receiver has been told of it.
-type fact struct {
-	wire.Alert
-	present   bool
-	changedAt int // the second at which it came or went
-	open      bool
-	owners    []int // the members whose logs know that it may be open
+// A claim is something that the receiver was told.
+type claim struct {
+	known [mostMembers]bool // by the members that gossip from its sender can have reached
+	owed  [mostMembers]int  // for how many seconds each could have corrected it
 }
 
-// A modelMember runs a tracker as the announcer does, with instant deliveries.
-type modelMember struct {
-	*receiver
-	saved     []byte
-	shared    receiverReport // what its peers hear in the next second
-	startedAt int            // it is down until then
-	cutUntil  int            // it hears no peer until then
-	failUntil int            // it cannot reach the receiver until then
-	ableSince int            // since when it runs and can reach the receiver
-	skew      time.Duration
+// An incident is an alert that is open at the receiver.
+type incident struct {
+	claim
+	alert   wire.Alert
+	sender  int
+	mustEnd bool // even if no member knows of it
 }
 
-// model is three or five members, the facts, and one receiver.
-type model struct {
-	t          *testing.T
-	seed       uint64
-	random     *rand.Rand
-	loop       *loop
-	facts      []*fact
-	outage     *fact
-	members    []*modelMember
-	second     int
-	electionTo int // there is no leader until then
-	lastSaid   production
-	story      []string // the last things that happened
+// modelReceiver is what the person on call has been told.
+type modelReceiver struct {
+	last             claim // the last message
+	lastSaid         production
+	lastWasBlind     bool
+	ableDuringOutage [mostMembers]int // seconds
+	incidents        map[string]*incident
+	sentSinceChange  map[string]int
+	settled          bool // everything has had its time since the last change
 }
 
-func newModel(t *testing.T, s uint64) *model {
-	m := &model{
-		t: t, seed: s, random: rand.New(rand.NewPCG(s, 0)),
-		loop: &loop{Announcer: new(Announcer), config: config.Default()},
-	}
-	for _, key := range []string{
-		"member_down/d", "no_quorum_margin/", "no_standby/", "finalizer_silent/d", "disk_full/a", "settings_differ/b",
-		"no_holder/",
-	} {
-		code, member, _ := strings.Cut(key, "/")
-		m.outage = &fact{Alert: wire.Alert{Code: code, Member: member, Severity: alert.Of(code).Severity}}
-		m.facts = append(m.facts, m.outage)
-	}
-	for range 3 + 2*m.random.IntN(2) {
-		m.members = append(m.members, &modelMember{skew: time.Duration(m.random.IntN(1000)-500) * time.Millisecond})
-	}
-	return m
+func newModelReceiver() modelReceiver {
+	return modelReceiver{incidents: map[string]*incident{}, sentSinceChange: map[string]int{}}
 }
 
-func (m *model) now() time.Time { return time.Unix(1e9+int64(m.second), 0) }
-
-func (m *model) oneIn(n int) bool { return m.random.IntN(n) == 0 }
-
-func (m *model) note(format string, args ...any) {
-	m.story = append(m.story[max(0, len(m.story)-40):], fmt.Sprintf("%d s: ", m.second)+fmt.Sprintf(format, args...))
-}
-
-func (m *model) fail(format string, args ...any) {
-	m.t.Fatalf("seed %d, second %d: %s\n%s", m.seed, m.second, fmt.Sprintf(format, args...), strings.Join(m.story, "\n"))
-}
-
-func (m *model) set(f *fact, present bool) {
-	if f.present != present {
-		f.present, f.changedAt, f.Since = present, m.second, wire.FormatTime(m.now())
-		m.note("%s is present: %t", f.Code, present)
+func (m *model) fail(rule, format string, args ...any) {
+	if !m.broken[rule] {
+		m.broken[rule] = true
+		m.t.Errorf("%s, second %d: %s\n%s", rule, m.second, fmt.Sprintf(format, args...), strings.Join(m.story, "\n"))
 	}
 }
 
-func (m *model) disturbFacts() {
-	for _, f := range m.facts {
-		if f.present && m.oneIn(250) || !f.present && m.oneIn(700) || m.second-f.changedAt < 60 && m.oneIn(60) {
-			m.set(f, !f.present)
-		}
-		if f.Code == wire.AlertDiskFull && m.oneIn(100) {
-			f.Severity = []string{wire.Warning, wire.Critical}[m.random.IntN(2)]
-		}
+func (m *model) receive(from int, due []notification) {
+	sender := m.members[from]
+	m.last = claim{}
+	m.last.known[from] = !sender.failing // else it goes on trying, and its next message is the correction
+	m.lastSaid = sender.production
+	m.lastWasBlind = sender.production == unknown
+	if len(due) > maxEvents {
+		m.fail(ruleEnds, "got %d events in a message, want at most %d", len(due), maxEvents)
 	}
-	if m.oneIn(300) {
-		m.electionTo = m.second + 1 + m.random.IntN(20)
-	}
-}
-
-func (m *model) disturbMembers() {
-	i := m.random.IntN(len(m.members))
-	member, until := m.members[i], m.second+1+m.random.IntN(400)
-	switch {
-	case member.receiver == nil:
-	case m.oneIn(150):
-		m.stop(i, m.second+1+m.random.IntN(20))
-	case m.oneIn(600):
-		m.stop(i, until)
-	case m.oneIn(900):
-		member.cutUntil = until
-		m.note("%d is cut off until %d", i, until)
-	case m.oneIn(700):
-		member.failUntil = max(member.failUntil, until)
-		m.note("%d cannot deliver until %d", i, until)
-	case m.oneIn(1500):
-		m.takeReceiverAway(until)
-	}
-}
-
-func (m *model) takeReceiverAway(until int) {
-	m.note("the receiver is away until %d", until)
-	for _, member := range m.members {
-		member.failUntil = max(member.failUntil, until)
-	}
-}
-
-// stop ends a manager before its peers have heard of what it did in this second.
-func (m *model) stop(i, until int) {
-	member := m.members[i]
-	var err error
-	if member.saved, err = json.Marshal(member.receiver.saved(m.now())); err != nil {
-		m.t.Fatal(err)
-	}
-	member.receiver, member.startedAt = nil, until
-	m.note("%d is down until %d", i, until)
-}
-
-// loseAMember removes a member for good. What no other member has heard of cannot be resolved.
-func (m *model) loseAMember() {
-	i := m.random.IntN(len(m.members))
-	for _, f := range m.facts {
-		if f.open && !slices.ContainsFunc(f.owners, func(owner int) bool { return owner != i }) {
-			return
-		}
-	}
-	if m.members[i].receiver != nil {
-		m.stop(i, never)
-	}
-}
-
-// seenBy returns a member's alerts. After its start it first has no reports, and then counts the grace periods anew.
-func (m *model) seenBy(member *modelMember) (alerts []wire.Alert) {
-	up := m.second - member.startedAt
-	for _, f := range m.facts {
-		if a := f.Alert; f.present && up > 3 {
-			if f.Code == wire.AlertNoStandby && up < 60 {
-				a.Severity = wire.Info
-			}
-			alerts = append(alerts, a)
-		}
-	}
-	if m.second < member.cutUntil && up > 3 {
-		alerts = append(alerts, wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical})
-	}
-	return alerts
-}
-
-func (m *model) tick() {
-	heard := map[int]receiverReport{}
-	for i, member := range m.members {
-		if member.receiver == nil && m.second >= member.startedAt {
-			var s savedState
-			if err := json.Unmarshal(member.saved, &s); err != nil && member.saved != nil {
-				m.t.Fatal(err)
-			}
-			member.receiver, member.startedAt, member.ableSince = restore(webhook, s, m.now()), m.second, m.second
-			member.tracker.filter = filter{severity: wire.Warning, repeat: 4 * time.Hour}
-		}
-		if member.receiver != nil && m.second >= member.cutUntil {
-			heard[i] = member.shared
-		}
-	}
-	for i, member := range m.members {
-		if member.receiver != nil {
-			m.run(i, heard)
-		}
-	}
-	m.checkOutage()
-	m.second++
-}
-
-func (m *model) run(i int, heard map[int]receiverReport) {
-	member := m.members[i]
-	cut, now := m.second < member.cutUntil, m.now().Add(member.skew)
-	in := input{
-		now: now, alerts: m.seenBy(member), noLeader: cut || m.second < m.electionTo,
-		startingUp: m.second < member.startedAt+10, production: producing,
-	}
-	in.others.self = strconv.Itoa(i)
-	for other := range m.members {
-		if r, alive := heard[other]; alive && other != i && !cut {
-			in.others.add(strconv.Itoa(other), r, health.Peer{Alive: true}, now)
-		}
-	}
-	if m.outage.present {
-		in.production = stopped
-	} else if cut {
-		in.production = unknown
-	}
-	if m.second < member.failUntil {
-		member.ableSince = m.second + 1
-	}
-	due := m.loop.findDue(member.receiver, in)
-	if m.loop.maySend(member.receiver, due, in) {
-		member.tracker.log.recordAttempt(due, in.production, now)
-		res := result{sent: due, reported: in.production}
-		if m.second < member.failUntil {
-			res.err = os.ErrDeadlineExceeded
-		}
-		if res.err == nil || m.oneIn(10) { // a request that times out may still arrive
-			m.receive(i, due, in.production)
-		}
-		member.done(res, now)
-	}
-	member.shared = member.report()
-	member.shared.Log = maps.Clone(member.shared.Log)
-	for _, f := range m.facts {
-		if f.open && !slices.Contains(f.owners, i) && member.tracker.log[keyOf(f.Alert)].Alert != nil {
-			f.owners = append(f.owners, i)
-		}
-	}
-}
-
-func (m *model) receive(from int, due []notification, says production) {
-	m.lastSaid = says
 	for _, n := range due {
-		m.note("%d sends %s %s %s, production: %s", from, n.event.State, n.event.Code, n.event.Cause, says)
-		for _, f := range m.facts {
-			if f.Code != n.event.Code {
-				continue
+		e := n.event
+		what := fmt.Sprintf("%d sends %s %s %s, cause %q", from, e.State, e.Severity, e.Code+"/"+e.Member, e.Cause)
+		m.note("%s, production %q, repeat: %t, seems to fail: %t", what, sender.production, e.Repeat, sender.failing)
+		m.checkQuiet(what, e, sender)
+		m.checkEnd(e, sender)
+		switch {
+		case e.State == Ended, e.State == Begins && e.Once:
+			delete(m.incidents, e.Key)
+		case e.State == Begins:
+			opened := &incident{alert: wire.Alert{Code: e.Code, Severity: e.Severity, Member: e.Member}, sender: from}
+			if earlier := m.incidents[e.Key]; earlier != nil && earlier.alert == opened.alert {
+				opened = earlier
 			}
-			if n.event.State == Ended && f.present && m.second-m.members[from].startedAt > 3 {
-				m.fail("got an all-clear of %s, want none while it lasts", f.Code)
-			}
-			f.open, f.owners = n.event.State == Begins, nil
+			opened.known[from] = true
+			m.incidents[e.Key] = opened
 		}
 	}
 }
 
-func (m *model) checkOutage() {
-	able := func(member *modelMember) bool {
-		return member.receiver != nil && m.second-member.ableSince >= outageLimit
+// checkQuiet allows each member to say a thing twice after a change, since it must repeat a message that crossed with
+// another member's. It allows nothing when the longest delays are over, and the four hours until a repeat are not.
+func (m *model) checkQuiet(what string, e Event, sender *modelMember) {
+	if sender.failing {
+		return
 	}
-	lasted := m.outage.present && m.second-m.outage.changedAt >= outageLimit
-	if lasted && slices.ContainsFunc(m.members, able) && m.lastSaid != stopped {
-		m.fail("the last message says production: %q, want %q", m.lastSaid, stopped)
+	switch {
+	case m.settled:
+		m.fail(ruleQuiet, "%s, want nothing %d s after the last change", what, m.second-m.changedAt)
+	case m.sentSinceChange[what] >= 2:
+		m.fail(ruleQuiet, "%s for the third time, want silence while nothing changes", what)
+	}
+	m.sentSinceChange[what]++
+}
+
+func (m *model) checkEnd(e Event, sender *modelMember) {
+	for _, f := range m.facts {
+		if e.State != Ended || f.Code != e.Code || f.Member != e.Member && e.Member != "" {
+			continue
+		}
+		age := m.second - max(f.changedAt, sender.startedAt+3)
+		isPlain := f.observer == everybody && f.Severity != wire.Info && !f.declared.Past && f.declared.Severity != wire.Info
+		if f.present && isPlain && age > int(f.declared.Grace.Seconds()) {
+			m.fail(ruleEnds, "got an all-clear of %s, want none while it lasts", f.Code)
+		}
 	}
 }
 
-// isAtRest reports whether all remaining members run together, and none has anything left to send.
-func (m *model) isAtRest() bool {
-	return !slices.ContainsFunc(m.members, func(member *modelMember) bool {
-		if member.receiver == nil || m.second < member.cutUntil+2 || m.second < member.startedAt+2 {
-			return member.startedAt != never
+func (m *model) eachClaim(visit func(*claim)) {
+	visit(&m.last)
+	for _, open := range m.incidents {
+		visit(&open.claim)
+	}
+}
+
+func (m *model) spreadKnowledge() {
+	m.eachClaim(func(c *claim) {
+		before := c.known
+		for i := range m.members {
+			for j := range m.members {
+				hasShared := m.members[j].shared.Log != nil
+				c.known[i] = c.known[i] || (before[j] && hasShared && m.hears(i, j))
+			}
 		}
-		return slices.ContainsFunc(slices.Collect(maps.Values(member.tracker.alerts)), func(a *trackedAlert) bool {
-			return !a.Closed
-		})
 	})
 }
 
-func (m *model) play() {
-	const busy, day, longestFault = 1500, 24 * 3600, 400
-	lossAt, dayAt := m.random.IntN(2*busy), m.random.IntN(4*busy)
-	for step := range busy {
-		m.tick()
-		m.disturbFacts()
-		m.disturbMembers()
-		switch step {
-		case lossAt:
-			m.loseAMember()
-		case dayAt:
-			m.takeReceiverAway(m.second + day + 400)
-		case dayAt + 200: // nothing changes for the rest of that day
-			m.second += day
-		}
-	}
-	m.second = max(m.second, m.members[0].failUntil-longestFault)
-	for _, f := range m.facts {
-		m.set(f, false)
-	}
-	for end := m.second + longestFault + longestWait + outageLimit; m.second < end && !m.isAtRest(); {
-		m.tick()
-	}
-	for _, f := range m.facts {
-		if f.open {
-			m.fail("got no all-clear of %s, want one", f.Code)
-		}
-	}
-	if !m.isAtRest() {
-		m.fail("a member still has an open alert, want none")
+func (m *model) forget(member int) { m.eachClaim(func(c *claim) { c.known[member] = false }) }
+
+// expectEndOfUnheardOutage is called when a member is removed. If the others have reported its silence, they must also
+// end the page that it sent while it was alone.
+func (m *model) expectEndOfUnheardOutage(removed int) {
+	page, silence := m.incidents[wire.AlertNoLeader], m.incidents[wire.AlertMemberDown+"/"+m.members[removed].id]
+	if page != nil && page.sender == removed && silence != nil && slices.Contains(silence.known[:], true) {
+		page.mustEnd = true
 	}
 }
 
-// TestTheReceiverFollowsTheFacts plays ROUNDTABLE_SEEDS seeds, if that is set.
+// canSay reports whether a member sees production in a given state, and can reach the receiver.
+func (member *modelMember) canSay(state production) bool {
+	return member.receiver != nil && !member.failing && member.production == state
+}
+
+// count adds a second to a counter while a condition holds, and reports whether it has held for ruleLimit.
+func count(seconds *int, holds bool) bool {
+	*seconds++
+	if !holds {
+		*seconds = 0
+	}
+	return *seconds > ruleLimit
+}
+
+func (m *model) checkHeadline() {
+	for i, member := range m.members {
+		isOverdue := count(&m.ableDuringOutage[i], m.out && member.canSay(stopped))
+		if isOverdue && m.lastSaid != stopped && !m.lastWasBlind {
+			m.fail(ruleOutage, "the last message says production: %q, want %q", m.lastSaid, stopped)
+		}
+		if count(&m.last.owed[i], m.last.known[i] && member.canSay(producing)) && m.lastSaid != producing {
+			m.fail(ruleRecovery, "the last message says production: %q, want %q from %d", m.lastSaid, producing, i)
+		}
+	}
+}
+
+// severityFor returns how a member sees an incident's alert, or "".
+func (open *incident) severityFor(member *modelMember) string {
+	i := slices.IndexFunc(member.alerts, func(a wire.Alert) bool { return a.Code == open.alert.Code })
+	if member.receiver == nil || i < 0 {
+		return ""
+	}
+	return member.alerts[i].Severity
+}
+
+// checkIncidents fails if a critical incident claims an outage that no member sees. If it has become a warning, only
+// its observers can say so.
+func (m *model) checkIncidents() {
+	for _, open := range m.incidents {
+		if open.alert.Severity != wire.Critical || !stopsProduction(alert.Of(open.alert.Code)) {
+			continue
+		}
+		isTrue := slices.ContainsFunc(m.members, func(o *modelMember) bool { return open.severityFor(o) == wire.Critical })
+		lingers := slices.ContainsFunc(m.members, func(o *modelMember) bool { return open.severityFor(o) != "" })
+		for i, member := range m.members {
+			canJudge := open.known[i] && !isTrue && (!lingers || open.severityFor(member) != "")
+			if count(&open.owed[i], canJudge && member.canSay(producing)) {
+				m.fail(ruleRecovery, "got the critical incident %s, want %d to end it", open.alert.Code, i)
+			}
+		}
+	}
+}
+
+func (m *model) wait(seconds int) {
+	for range seconds {
+		m.tick()
+	}
+}
+
+// skip lets the longest delays run out: those of flapping alerts, of grace periods and of retries.
+func (m *model) skip(d time.Duration) { m.second += int(d.Seconds()) }
+
+func (m *model) playDisturbances() {
+	const busy = 360
+	lossAt, lost := m.random.IntN(2*busy), m.random.IntN(len(m.members))
+	for step := range busy {
+		m.tick()
+		m.repair(m.second)
+		m.disturbFacts()
+		m.disturbMembers()
+		if step == lossAt-40 && m.oneIn(2) { // it has sent something that no other member will hear of
+			m.isolate(lost, 400)
+		}
+		if step == lossAt {
+			m.lose(lost)
+		}
+	}
+}
+
+// playStandstill keeps all faults as they are.
+func (m *model) playStandstill() {
+	m.gap = false
+	m.electing = false
+	m.change("nothing changes from now on")
+	m.wait(ruleLimit + 15)
+	inGrace := func(f *fact) bool { return f.present && f.declared.Grace.Duration > time.Minute }
+	if m.oneIn(2) || slices.ContainsFunc(m.facts, inGrace) {
+		return
+	}
+	m.skip(maxResolveDelay + maxRetry)
+	m.wait(2 * ruleLimit)
+	m.skip(maxResolveDelay)
+	m.settled = true
+	m.wait(20)
+	m.settled = false
+}
+
+func (m *model) playRecovery() {
+	if m.oneIn(10) {
+		m.skip(24 * time.Hour) // with whatever faults there are
+	}
+	for len(m.repairs) > 0 {
+		m.repair(slices.Min(slices.Collect(maps.Keys(m.repairs))))
+	}
+	for _, f := range m.facts {
+		m.set(f, false)
+	}
+	for _, seconds := range []int{ruleLimit + 15, 2 * ruleLimit, 2 * ruleLimit} {
+		for end := m.second + seconds; m.second < end && !m.isAtRest(); {
+			m.tick()
+		}
+		m.skip(maxResolveDelay + maxRetry)
+	}
+	for key, open := range m.incidents {
+		if open.mustEnd || slices.Contains(open.known[:], true) {
+			m.fail(ruleEnds, "got no all-clear of %s, want one", key)
+		}
+	}
+	if !m.isAtRest() {
+		m.fail(ruleEnds, "a member still has something to send, want nothing")
+	}
+}
+
+// isAtRest reports whether the members have exchanged their logs, and none has anything left to send.
+func (m *model) isAtRest() bool {
+	if m.second < m.changedAt+15 || (m.lastSaid != producing && slices.Contains(m.last.known[:], true)) {
+		return false
+	}
+	for _, member := range m.members {
+		if member.receiver == nil {
+			continue
+		}
+		for _, a := range member.tracker.alerts {
+			if !a.Closed {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// TestTheReceiverFollowsTheFacts plays enough seeds to meet every declared alert, or ROUNDTABLE_SEEDS of them.
 func TestTheReceiverFollowsTheFacts(t *testing.T) {
-	first, runs := seed.Get(t), uint64(120)
+	first, runs := seed.Get(t), uint64(2*len(alert.Types()))
 	if testing.Short() {
-		runs = 20
+		runs = uint64(len(alert.Types())/factsPerSeed + 1)
 	}
 	if n, err := strconv.ParseUint(os.Getenv("ROUNDTABLE_SEEDS"), 10, 64); err == nil {
 		runs = n
 	}
 	for s := first; s < first+runs; s++ {
-		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) { newModel(t, s).play() })
+		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) {
+			m := newModel(t, s)
+			m.playDisturbances()
+			m.playStandstill()
+			m.playRecovery()
+		})
 	}
 }
