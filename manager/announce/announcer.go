@@ -17,7 +17,6 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/meter"
@@ -133,7 +132,7 @@ func (l *loop) tick(ctx context.Context) {
 	for name, r := range l.receivers {
 		r.checkFile(c, now)
 		in.others = findSenders(name, l.cfg.Self, peers, now)
-		if due := l.findDue(r, in); l.maySend(r, due, in) {
+		if due := l.nextMessage(r, in); len(due) > 0 {
 			l.start(ctx, r, due, now)
 		}
 	}
@@ -144,11 +143,22 @@ func (l *loop) tick(ctx context.Context) {
 	}
 }
 
-// findDue returns what this member should send to a receiver now.
+// nextMessage returns what this member must send to a receiver now, if anything.
+func (l *loop) nextMessage(r *receiver, in input) []notification {
+	in.contended = r.problem != nil && in.others.failing
+	due := l.findDue(r, in)
+	if !l.maySend(r, due, in) {
+		return nil
+	}
+	return due
+}
+
+// findDue returns what is waiting for a receiver.
 func (l *loop) findDue(r *receiver, in input) []notification {
 	dropped := r.tracker.dropped
 	due := r.tracker.update(in)
 	l.counts.Add(countDropped, r.tracker.dropped-dropped)
+	r.noticeRecovery()
 	if r.problem != nil && len(due) == 0 && !in.startingUp { // only a delivery can show that the receiver works again
 		text := "member " + l.cfg.Self + " can send notifications again"
 		return []notification{{event: Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}}}
@@ -162,12 +172,11 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 	if in.heartbeatWaits {
 		wait = max(l.config.Notify.HeartbeatInterval.D(), heartbeatRetry)
 	}
-	if slices.ContainsFunc(due, func(n notification) bool { return alert.Of(n.event.Code).Outage }) {
+	if slices.ContainsFunc(due, notification.isAboutOutage) {
 		wait = min(wait, maxOutageRetry)
 	}
-	contended := r.problem != nil && in.others.failing
 	backingOff := r.failures > 0 && in.now.Sub(r.failedAt) < r.retryDelay(wait)
-	return len(due) > 0 && !r.busy && !backingOff && (!contended || in.others.isTurn(in.now, retryTurn))
+	return len(due) > 0 && !r.busy && !backingOff && (!in.contended || in.isTurn())
 }
 
 // findProblem describes the receivers' problems. An unusable file counts even before a send fails.
@@ -225,8 +234,7 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	in.heartbeatWaits = l.config.Notify.HeartbeatFile != "" && l.Problem() != "" &&
 		nobodyDelivers(l.cfg.State().MemberIDs(), peers)
 	in.someAbsent = slices.ContainsFunc(l.cfg.State().MemberIDs(), func(id string) bool { return !peers[id].Alive })
-	critical := func(a wire.Alert) bool { return a.Severity == wire.Critical }
-	if l.cfg.Snapshot != nil && slices.ContainsFunc(in.alerts, critical) {
+	if l.cfg.Snapshot != nil {
 		in.production = productionOf(headline(l.cfg.Snapshot(), in.alerts, false))
 	}
 	// Until this process has joined, its state may predate a power cut.

@@ -181,13 +181,15 @@ func (p *plan) addEnds(sending bool) {
 	})
 	causes := map[*trackedAlert]*trackedAlert{}
 	for _, a := range gone {
-		causes[a] = causeOf(a, gone, now)
+		if cause := causeOf(a, gone, now); cause != nil && p.mayWaitFor(a, cause) {
+			causes[a] = cause
+		}
 	}
 	for _, a := range gone {
 		logged := p.log[a.key].Alert != nil
-		since, isDue := p.allClearDue(a, a.Gone, a.endDueAt(), sending)
-		if !a.BeginSent { // others may not have seen it, so senderDelay counts from its start
-			since = a.Began.Add(a.minAge(p.in))
+		since, isDue := p.allClearDue(a, a.overSince(), a.endDueAt(), sending)
+		if began := a.Began.Add(a.minAge(p.in)); !a.BeginSent && began.Before(since) {
+			since = began // others may not have seen it, so senderDelay counts from its start
 		}
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
 		switch {
@@ -208,6 +210,14 @@ func (p *plan) addEnds(sending bool) {
 			}
 		}
 	}
+}
+
+// mayWaitFor reports whether an alert's end may wait for that of its cause. An outage's all-clear has a deadline.
+func (p *plan) mayWaitFor(a, cause *trackedAlert) bool {
+	if p.log[a.key].Alert == nil || !claimsOutage(a.Alert) {
+		return true
+	}
+	return claimsOutage(cause.Alert) && cause.overSince().Sub(a.overSince()) <= minAlertAge
 }
 
 // allClearDue reports whether to add the end of an alert or of its critical phase, and when its senderDelay starts.

@@ -89,7 +89,9 @@ type notification struct {
 // crash.
 func (l sentLog) recordAttempt(list []notification, reported production, now time.Time) {
 	for _, n := range list {
-		if n.entry.Alert != nil && l[n.key].Alert == nil {
+		opens := n.entry.Alert != nil && l[n.key].Alert == nil
+		escalates := n.entry.isCritical() && !l[n.key].isCritical()
+		if opens || escalates {
 			l.put(n.key, entry{Alert: n.entry.Alert, Cause: n.entry.Cause, Unsure: true}, now)
 		}
 		if e := l[n.key]; e.Alert != nil {

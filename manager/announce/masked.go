@@ -45,10 +45,11 @@ func mayPersist(sent wire.Alert, in input) bool {
 	return (in.noLeader && !alert.Of(sent.Code).Outage) || masked(sent, in.alerts)
 }
 
-// isDisproved reports whether an alert claims an outage while this member sees production. Only an observer can keep
-// such an alert open.
+// isDisproved reports whether an alert claims an outage while this member, or one that it hears, sees production.
+// Only an observer can keep such an alert open.
 func isDisproved(sent wire.Alert, in input) bool {
-	return in.production == producing && claimsOutage(sent)
+	isProducing := in.production == producing || (in.production == unknown && in.others.views.agreeOnProducing())
+	return isProducing && claimsOutage(sent)
 }
 
 // mayBeOpen reports whether any member may have sent a firing notification for the alert, but no resolved notification.

@@ -15,7 +15,8 @@ import (
 
 // easing is the state of an alert that was sent as critical, and may have become a warning.
 type easing struct {
-	easedAt     time.Time // since when it is only a warning for every member; zero otherwise
+	easedAt     time.Time // since when it is critical for no member; zero otherwise
+	isWarning   bool      // this member observes it, and it is certain to be only a warning
 	wasCritical bool      // this process has seen it critical since it last became active
 	easings     int       // how often it has eased before
 }
@@ -41,7 +42,7 @@ func (a *trackedAlert) isPastGrace(now time.Time) bool {
 
 // keptSeverity returns the severity that counts for an alert while it is below the notification threshold.
 func (t *tracker) keptSeverity(a *trackedAlert) string {
-	if !a.easedAt.IsZero() {
+	if a.isWarning {
 		return wire.Warning
 	}
 	return cmp.Or(t.log[a.key].Alert, &a.Alert).Severity
@@ -60,10 +61,15 @@ func (t *tracker) followSeverity(a *trackedAlert, observed string, in input) {
 	if observed == "" && e.Alert != nil {
 		a.Alert.Severity = e.Alert.Severity
 	}
-	eased := e.isCritical() && !critical && observed != "" && a.isPastGrace(in.now)
-	if eased {
+	a.isWarning = observed != "" && !critical && a.isPastGrace(in.now)
+	// An outage's all-clear must not be put off by a warning that comes and goes.
+	isOutageOver := claimsOutage(a.Alert) && !critical && !a.Closed
+	switch {
+	case e.isCritical() && a.isWarning:
 		a.easedAt = cmp.Or(a.easedAt, in.now)
-	} else if !a.easedAt.IsZero() {
+	case e.isCritical() && isOutageOver:
+		a.easedAt = cmp.Or(a.easedAt, a.Gone)
+	case !a.easedAt.IsZero():
 		a.easedAt = time.Time{}
 		a.easings++
 	}
@@ -77,7 +83,7 @@ func (a *trackedAlert) easeDueAt() time.Time {
 // addEasings adds the critical alerts that have been warnings for long enough. sending is as for addEnds.
 func (p *plan) addEasings(sending bool) {
 	for _, a := range p.sorted {
-		if a.easedAt.IsZero() || a.beginAdded || a.endAdded {
+		if a.easedAt.IsZero() || !a.isWarning || a.beginAdded || a.endAdded {
 			continue
 		}
 		since, isDue := p.allClearDue(a, a.easedAt, a.easeDueAt(), sending)
@@ -90,7 +96,7 @@ func (p *plan) addEasings(sending bool) {
 		eased := trackedAlert{Alert: warning, key: a.key}
 		event := eased.event(Begins, cause)
 		event.eased = true
-		if eased.isOneOff() { // only the critical phase was a condition that lasts, so that phase ends
+		if eased.isOneOff() && !a.isOneOff() { // only the critical phase was a condition that lasts, so that phase ends
 			if a.unsent() {
 				p.begin(a, cause, since)
 			}

@@ -247,8 +247,11 @@ func (a *trackedAlert) minAge(in input) time.Duration {
 
 // endDueAt returns when an alert that is gone counts as resolved.
 func (a *trackedAlert) endDueAt() time.Time {
-	return a.Gone.Add(backoff.Delay(resolveDelay, a.longestResolveDelay(), a.Recurrences))
+	return a.overSince().Add(backoff.Delay(resolveDelay, a.longestResolveDelay(), a.Recurrences))
 }
+
+// overSince returns when an alert that is gone ceased to be what the receiver was told.
+func (a *trackedAlert) overSince() time.Time { return cmp.Or(a.easedAt, a.Gone) }
 
 // longestResolveDelay returns how far flapping may delay an alert's end.
 func (a *trackedAlert) longestResolveDelay() time.Duration {
