@@ -108,7 +108,7 @@ func (m *model) checkQuiet(what string, e Event, sender *modelMember) {
 
 func (m *model) checkEnd(e Event, sender *modelMember) {
 	for _, f := range m.facts {
-		if e.State != Ended || f.Code != e.Code || f.Member != e.Member && e.Member != "" {
+		if e.State != Ended || f.Code != e.Code || f.Member != e.Member {
 			continue
 		}
 		age := m.second - max(f.changedAt, sender.startedAt+3)
@@ -241,7 +241,8 @@ func (m *model) playStandstill() {
 	m.skip(maxResolveDelay + maxRetry)
 	m.wait(2 * ruleLimit)
 	m.skip(maxResolveDelay)
-	m.settled = true
+	// A late attempt that seems to fail makes another member repeat the message once, after its own delay.
+	m.settled = !slices.ContainsFunc(m.members, func(member *modelMember) bool { return member.failing })
 	m.wait(20)
 	m.settled = false
 }
