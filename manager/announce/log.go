@@ -9,7 +9,8 @@ import (
 
 const (
 	keepResolved = 72 * time.Hour // keeps a member that was offline from resolving an alert again
-	maxEntries   = 512            // limit when merging peers' logs
+	crossingTime = 2 * time.Second
+	maxEntries   = 512 // limit when merging peers' logs
 
 	// An alert's key is its code, member and subject. The other keys begin with a dot.
 	productionKey = ".production"
@@ -58,11 +59,22 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 			continue
 		}
 		e.Tried = time.Time{}
-		if l[key] = e; own.Tried.After(e.Time) {
+		l[key] = e
+		switch {
+		case own.Tried.After(e.Time), crossed(own, e):
 			own.Unsure = own.Alert != nil
 			l.put(key, own, now)
+		case known && crossed(e, own):
+			e.Unsure = true
+			l.put(key, e, now)
 		}
 	}
+}
+
+// crossed reports whether two members sent an alert's start and its end at almost the same time. Their clocks cannot
+// tell which arrived last.
+func crossed(start, end entry) bool {
+	return start.isOpen() && end.Alert == nil && max(start.At-end.At, end.At-start.At) < crossingTime.Milliseconds()
 }
 
 // prune deletes old resolved alerts, and corrects timestamps that are in the future.
