@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/feature/alert"
 )
 
 const (
@@ -74,7 +75,10 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 // crossed reports whether two members sent an alert's start and its end at almost the same time. Their clocks cannot
 // tell which arrived last.
 func crossed(start, end entry) bool {
-	return start.isOpen() && end.Alert == nil && max(start.At-end.At, end.At-start.At) < crossingTime.Milliseconds()
+	if !start.isOpen() || end.Alert != nil || alert.Of(start.Alert.Code).Past { // a past event may expire at once
+		return false
+	}
+	return max(start.At-end.At, end.At-start.At) < crossingTime.Milliseconds()
 }
 
 // prune deletes old resolved alerts, and corrects timestamps that are in the future.
