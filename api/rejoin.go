@@ -19,14 +19,19 @@ type rejoinWatch struct {
 	first, last time.Time // the latest period without a leader
 	index       uint64    // the state's index at the end of that period
 	leaderless  bool      // in the previous snapshot
+	spent       bool      // an earlier leader came and went without sending an entry, so the outage is real
 }
 
 // observe must be called about once a second.
 func (w *rejoinWatch) observe(s *status.Snapshot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if s.State.Index != w.index {
+		w.spent = false
+	}
 	if s.Leaderless() {
 		if !w.leaderless {
+			w.spent = w.spent || (w.wasAbsent() && s.State.Index == w.index)
 			w.first = s.Now
 		}
 		w.last = s.Now
@@ -40,6 +45,9 @@ func (w *rejoinWatch) rejoining(s *status.Snapshot) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	following := !s.Leaderless() && !s.Leading
-	justReturned := w.last.Sub(w.first) >= minAbsence && s.Now.Sub(w.last) < maxRejoin
-	return following && justReturned && s.State.Index == w.index
+	justReturned := w.wasAbsent() && s.Now.Sub(w.last) < maxRejoin
+	return following && justReturned && s.State.Index == w.index && !w.spent
 }
+
+// wasAbsent reports whether the latest period without a leader was more than an election. The caller holds mu.
+func (w *rejoinWatch) wasAbsent() bool { return w.last.Sub(w.first) >= minAbsence }

@@ -42,3 +42,27 @@ func TestAFollowerRejoinsUntilAnEntryArrives(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise leaders that come and go without committing anything would keep restarting the outage's grace period.
+func TestAFollowerRejoinsOnceWithTheSameState(t *testing.T) {
+	var w rejoinWatch
+	s := &status.Snapshot{Now: time.Unix(1_800_000_000, 0), State: &fsm.State{Index: 7}}
+	pass := func(leader string, seconds int) {
+		s.Leader = leader
+		for range seconds {
+			s.Now = s.Now.Add(time.Second)
+			w.observe(s)
+		}
+	}
+	for i, c := range []struct {
+		index uint64
+		want  bool
+	}{{7, true}, {7, false}, {7, false}, {8, true}} {
+		s.State.Index = c.index
+		pass("", 8)
+		pass("b", 8)
+		if got := w.rejoining(s); got != c.want {
+			t.Errorf("return %d, at index %d: got %v, want %v", i+1, c.index, got, c.want)
+		}
+	}
+}
