@@ -126,10 +126,13 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
 	severity, text := worstAlert(list)
+	isCutOff := o.Standing == wire.StandingChainOnly && slices.ContainsFunc(list, func(a wire.Alert) bool {
+		return a.Code == wire.AlertNoLeader && a.Severity != wire.Info // during an election it is only info
+	})
 	switch {
 	case o.Standing == wire.StandingCatchingUp && severity == wire.Info:
 		severity = catchingUp
-	case o.Standing == wire.StandingRemoved, o.Standing == wire.StandingChainOnly:
+	case o.Standing == wire.StandingRemoved, isCutOff:
 		severity = wire.Critical // whatever the cluster does, this member cannot sign
 	}
 	return reportCheck(con, severity, text, list)

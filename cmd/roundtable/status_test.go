@@ -41,6 +41,8 @@ func TestCheck(t *testing.T) {
 		o.Standing = standing
 		return o
 	}
+	electing := outside(wire.StandingChainOnly)
+	electing.Alerts[0].Severity = wire.Info // in its grace period
 	for name, tc := range map[string]struct {
 		o    wire.Overview
 		code int
@@ -54,6 +56,7 @@ func TestCheck(t *testing.T) {
 		"catching up":     {starting(), 3, "ROUNDTABLE UNKNOWN - catching up"},
 		"a known fault":   {starting(warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
 		"cut off":         {outside(wire.StandingChainOnly), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
+		"an election":     {electing, 0, "ROUNDTABLE OK - alone"},
 		"removed":         {outside(wire.StandingRemoved), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
 		"an older member": {old, 1, "ROUNDTABLE WARNING - member c is not alive"},
 		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
