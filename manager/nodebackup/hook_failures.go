@@ -79,6 +79,18 @@ func (b *backups) reportEnded(ctx context.Context, j *journal) {
 		b.markReported(j)
 	case j.Stage != stageCommitted: // otherwise only the cluster knows the outcome; see reportFailures
 		b.reportFailure(ctx, j)
+		b.markOver(j)
+	}
+}
+
+// markOver notes in a journal that post_hook has run. A journal with leftovers can outlast its entry in the record.
+func (b *backups) markOver(j *journal) {
+	if b.cfg().Backup.PostHook == "" {
+		return
+	}
+	j.Over = true
+	if err := b.save(j, "note the last hook"); err != nil {
+		b.log.Warn("cannot record for which backups post_hook has run", logkey.Err, err)
 	}
 }
 

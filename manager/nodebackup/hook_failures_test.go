@@ -111,3 +111,18 @@ func TestTheRecordOfReportsKeepsOnlyWhatIsNeeded(t *testing.T) {
 		t.Errorf("got %d entries, want %d", got, recentReports+1)
 	}
 }
+
+func TestAJournalThatStaysDoesNotRepeatPostHook(t *testing.T) {
+	r := newHookRig(t)
+	unreleased := &journal{Operation: 1, Kind: fsm.KindBackup, Backup: "x", Volume: "of a driver that is gone"}
+	if err := r.runner.backups.save(unreleased, "plant"); err != nil {
+		t.Fatal(err)
+	}
+	r.cleanUp()
+	for i := range uint64(recentReports) {
+		r.runner.backups.markReported(&journal{Operation: i + 2, Backup: "y"})
+	}
+	r.cleanUp() // the record drops x
+	r.cleanUp()
+	r.expect(t, "x failed\n")
+}
