@@ -12,16 +12,17 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
 	"roundtable/test/files"
+	"roundtable/test/tools"
 )
 
 // TestRestoreWithoutUs restores with docs/reference/restore.py, which is based only on the format's documentation.
 func TestRestoreWithoutUs(t *testing.T) {
 	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
-		tools := []string{"python3", "zstd", "b3sum"}
+		needed := []string{"python3", "zstd", "b3sum"}
 		if o.Identities != nil {
-			tools = append(tools, "age")
+			needed = append(needed, "age")
 		}
-		for _, tool := range tools {
+		for _, tool := range needed {
 			if _, err := exec.LookPath(tool); err != nil && os.Getenv("CI") == "true" {
 				t.Fatalf("%s is missing: .ci/run installs it", tool)
 			} else if err != nil {
@@ -91,4 +92,28 @@ func TestRestoreWithoutUs(t *testing.T) {
 			t.Errorf("the script noticed damage in none of %d packs, want at least one", len(packs))
 		}
 	})
+}
+
+func TestRestoreWithoutUsNamesAnAgeThatIsTooOld(t *testing.T) {
+	python := tools.Find(t, "python3", "python3")
+	for _, c := range []struct {
+		version, key string
+		want         bool
+	}{
+		{"1.1.1", "AGE-SECRET-KEY-PQ-1", true}, {"v1.2.1", "AGE-SECRET-KEY-PQ-1", true},
+		{"v1.3.0", "AGE-SECRET-KEY-PQ-1", false}, {"1.1.1", "AGE-SECRET-KEY-1", false},
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "age"), []byte("#!/bin/sh\necho "+c.version+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		key := filepath.Join(dir, "key")
+		write(t, key, []byte(c.key))
+		script := exec.CommandContext(t.Context(), python, "../docs/reference/restore.py", dir, "--identity", key)
+		script.Env = append(script.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+		out, _ := script.CombinedOutput() // it fails in any case, since there is no repository
+		if got := strings.Contains(string(out), "needs age 1.3"); got != c.want {
+			t.Errorf("age %s, %s: got %q, want advice to upgrade: %v", c.version, c.key, out, c.want)
+		}
+	}
 }

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Restores a backup from a Roundtable repository, without Roundtable: docs/reference/backup-format.md describes the format.
 
-Needs Python 3.6, the commands zstd and b3sum, and for an encrypted repository the command age.
+Needs Python 3.6, the commands zstd and b3sum, and for an encrypted repository the command age:
+1.3 or later if the key is post-quantum.
 """
 
 import argparse
 import json
 import os
+import re
 import struct
 import subprocess
 import sys
@@ -39,6 +41,17 @@ def inflate_all(frames, sizes):
         out.append(plain[at:at + size])
         at += size
     return out
+
+
+def check_age(identity):
+    """Exits if age is too old for the key. Its own error would suggest that the key is damaged."""
+    with open(identity, "rb") as f:
+        post_quantum = b"AGE-SECRET-KEY-PQ-" in f.read()
+    if not post_quantum:
+        return
+    version = re.match(rb"v?(\d+)\.(\d+)", pipe(["age", "--version"], b""))
+    if version and (int(version.group(1)), int(version.group(2))) < (1, 3):
+        sys.exit("the key is post-quantum, which needs age 1.3 or later: get it from https://age-encryption.org")
 
 
 class Repository:
@@ -143,6 +156,8 @@ def main():
     parser.add_argument("folder", nargs="?", help="where to restore it: a folder that is not there yet")
     parser.add_argument("--identity", help="age's identity file, for an encrypted repository")
     a = parser.parse_args()
+    if a.identity and os.path.isfile(a.identity):
+        check_age(a.identity)
     repository = Repository(a.repository, a.identity)
     if a.backup and a.folder:
         restore(repository, a.backup, a.folder)
