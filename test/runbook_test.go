@@ -113,10 +113,10 @@ func TestRunbookFindsPlantedOutages(t *testing.T) {
 	})
 }
 
-func (o *outage) disconnect(m *drill.Member, from ...*drill.Member) {
+func (b *sandbox) disconnect(m *drill.Member, from ...*drill.Member) {
 	for _, other := range from {
-		box.Must(o.T, o.Cut(m, other))
-		box.Must(o.T, o.Cut(other, m))
+		box.Must(b.T, b.Cut(m, other))
+		box.Must(b.T, b.Cut(other, m))
 	}
 }
 

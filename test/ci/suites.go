@@ -104,6 +104,7 @@ var fullTier = []suite{
 		{packages: "test/backup test", names: "BackupOnASharedLine BadRequests", clusters: clustersAtOnce},
 		{packages: "test/drills", names: "KillsAfter.*", clusters: 4},
 		{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
+		{packages: "test", names: "TheLastMessageIsTrue", clusters: 4},
 		{packages: "test/backup", names: "SeededKills", clusters: 2},
 		{packages: clusterPackages},
 	}}}},
