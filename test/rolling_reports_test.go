@@ -16,16 +16,22 @@ import (
 	"roundtable/test/files"
 )
 
-// TestRollsToSplitReports reloads one member at a time, from the last release with whole reports to this build and
-// back. Then it stops production in a cluster that has both versions.
-func TestRollsToSplitReports(t *testing.T) {
+// TestRollsToSplitReports begins with the last release that has whole reports.
+func TestRollsToSplitReports(t *testing.T) { rollWithAChat(t, beforeBlockLines) }
+
+func TestRollsWithAChatFromTheNewestRelease(t *testing.T) { rollWithAChat(t, beforeCustomFolders) }
+
+// rollWithAChat reloads one member at a time, from a release to this build and back. That may cost no slot, and no
+// message. Then it stops production in a cluster that has both versions, once with each as the first sender.
+func rollWithAChat(t *testing.T, release string) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old, current := box.BuildAt(t, built, beforeBlockLines), filepath.Join(built, "roundtable")
+	old, current := box.BuildAt(t, built, release), filepath.Join(built, "roundtable")
 	syscall.Sync()
 	t.Parallel()
 	b, c := layOut(t, drill.Options{Savanna: true, Secure: true}), newChat(t)
+	t.Cleanup(func() { c.log(t) })
 	b.Configure(nil, func(m *drill.Member) string {
 		files.Write(t, filepath.Join(m.Home, "webhook"), c.URL+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n"
@@ -40,29 +46,40 @@ func TestRollsToSplitReports(t *testing.T) {
 		}
 	}
 	b.reloadInto(b.Get("m1"), current) // the first sender is new, and its peers are old
-	b.CheckSlots(false)
+	r := b.CheckSlots(false)
+	t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
 	for _, m := range c.messages() {
 		box.ErrorUnlessStalledAt(t, []excuse.Period{causeOf(t, m)}, "got the message %q, want none", m.Text)
 	}
+	b.playReportedOutage(c)
 
-	lastMessageSays := func(want string) {
-		t.Helper()
-		b.Eventually(2*time.Minute, "a message that says "+want, func(context.Context) error {
-			got := c.messages()
-			if len(got) == 0 || !regexp.MustCompile(want).MatchString(got[len(got)-1].Production) {
-				return fmt.Errorf("got only %+v", got)
+	b.AwaitHealthy()
+	b.reloadInto(b.Get("m2"), current)
+	b.reloadInto(b.Get("m3"), current)
+	b.reloadInto(b.Get("m1"), old)
+	b.playReportedOutage(c)
+}
+
+// playReportedOutage freezes all nodes until the chat's last message tells of the outage, and awaits the all-clear.
+func (b *sandbox) playReportedOutage(c *chat) {
+	b.T.Helper()
+	lastMessageSays := func(want *regexp.Regexp) {
+		b.T.Helper()
+		b.Eventually(timeToTell, "a message that says "+want.String(), func(context.Context) error {
+			if last := lastOf(c.messages()); !want.MatchString(last.Production) {
+				return fmt.Errorf("got last the message %q", last.Text)
 			}
 			return nil
 		})
 	}
 	for _, m := range b.Members {
-		box.Must(t, b.Freeze(m, drill.Node))
+		box.Must(b.T, b.Freeze(m, drill.Node))
 	}
-	lastMessageSays("Not producing")
+	lastMessageSays(regexp.MustCompile("Not producing"))
 	for _, m := range b.Members {
-		box.Must(t, b.Thaw(m, drill.Node))
+		box.Must(b.T, b.Thaw(m, drill.Node))
 	}
-	lastMessageSays("^(Producing|Still producing,) on")
+	lastMessageSays(saysProducing)
 }
 
 // reloadInto replaces a member's program. Once all have heard of the new process, nobody may count as dead.
