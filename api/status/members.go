@@ -132,6 +132,9 @@ func (s *Snapshot) plannedOutage(id string) bool {
 	if s.State.Members[id].Maintenance || p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace {
 		return true
 	}
+	if !p.Alive {
+		return false // an operation or a chain snapshot stops the node, never its manager
+	}
 	if s.State.StandsStill(id, s.Now.UnixMilli()) {
 		return true
 	}
