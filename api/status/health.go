@@ -31,6 +31,9 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	m, report := s.Member(s.Self), s.Peers[s.Self].Report
 	holds := s.Held() && s.State.Lease.Holder == s.Self && m.Sealed == ""
 	joined := condition{isMember, "this manager has not joined the cluster yet"}
+	if s.Removed {
+		joined.problem = removedText
+	}
 
 	var conditions []condition
 	if isRelay := report.Unserved != "" || s.Peers[s.Self].Serves(); isRelay && (check == "ready" || check == "synced") {

@@ -48,7 +48,9 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 func (s *Snapshot) addSignedWithoutQuorum(alerts *Alerts) {
 	const signed = ", but our last window was signed"
 	if s.quorumLost() {
-		s.describeVoters(alerts.Add(wire.AlertNoLeader, "quorum lost here"+signed).Severity(wire.Warning))
+		d := alerts.Add(wire.AlertNoLeader, "quorum lost here"+signed).Severity(wire.Warning)
+		s.describeVoters(d)
+		d.Detail("; if the others are running, repair this member's network")
 		return
 	}
 	s.checkElections(alerts)

@@ -116,6 +116,10 @@ func TestAMemberWithoutAQuorumLooksAtTheChain(t *testing.T) {
 			if a := f.alert(wire.AlertNoLeader, ""); a.Summary != want || a.Severity != wire.Warning {
 				t.Errorf("got %s %q, want the warning %q", a.Severity, a.Summary, want)
 			}
+			const advice = "repair this member's network"
+			if got := f.alert(wire.AlertNoLeader, "").Text; !strings.Contains(got, advice) {
+				t.Errorf("got %q, want the advice %q", got, advice)
+			}
 			for _, a := range f.alerts() {
 				if a.Severity == wire.Critical || strings.Contains(a.Text, "recover") {
 					t.Errorf("got %s %q, want nothing critical, and no advice to recover", a.Severity, a.Text)
@@ -214,4 +218,13 @@ func TestAReplacementDoesNotInheritAlarms(t *testing.T) {
 	}
 	alarm("alarm.votes")
 	f.alert("alarm.votes", "c")
+}
+
+func TestTheHealthCheckOfARemovedMemberSaysSo(t *testing.T) {
+	f := newFixture(t)
+	delete(f.State.Members, f.Self)
+	f.Removed = true
+	if got, _ := f.Health("ready"); got != removedText {
+		t.Errorf("got %q, want %q", got, removedText)
+	}
 }
