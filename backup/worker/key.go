@@ -19,6 +19,18 @@ func NewKey(now time.Time) (text []byte, recipient string, err error) { return a
 // errKey does not quote the file, which may hold a mistyped key.
 var errKey = errors.New("it is not an age identity file")
 
+// errMixedKeys replaces age's own error, which comes only at the first write and names no cure.
+var errMixedKeys = errors.New("post-quantum and classic keys are mixed, which age does not support")
+
+// keyFailure explains an error of keys.
+func keyFailure(err error) *Failure {
+	advice := "create a key with: roundtable backup keygen"
+	if errors.Is(err, errMixedKeys) {
+		advice = "keep the key that the repository was created with, and remove the keys and recipients of the other kind"
+	}
+	return &Failure{Code: "key", Text: "invalid encryption key: " + err.Error(), Hint: advice}
+}
+
 // keys parses the identity file, and returns the identities to decrypt with and the recipients to encrypt for.
 func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err error) {
 	if r.Key != "" {
@@ -43,5 +55,18 @@ func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err 
 		}
 		recipients = append(recipients, more...)
 	}
+	if mixesKinds(recipients) {
+		return nil, nil, errMixedKeys
+	}
 	return all, recipients, nil
+}
+
+func mixesKinds(recipients []age.Recipient) bool {
+	quantum := 0
+	for _, r := range recipients {
+		if _, ok := r.(*age.HybridRecipient); ok {
+			quantum++
+		}
+	}
+	return quantum > 0 && quantum < len(recipients)
 }

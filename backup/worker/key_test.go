@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"roundtable/internal/lib/agekey"
 	"roundtable/test/files"
 )
 
@@ -15,6 +17,30 @@ func TestKeyAsUsersSaveIt(t *testing.T) {
 	for form, saved := range files.AsSaved(string(text)) {
 		if keys, _, err := (Repository{Key: saved}).keys(); err != nil || len(keys) != 1 {
 			t.Errorf("%s: got %d keys and %v, want one key", form, len(keys), err)
+		}
+	}
+}
+
+func TestMixedKeysAreRefusedWithTheirCure(t *testing.T) {
+	quantum, _, err := NewKey(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	classic, recipient, err := agekey.NewClassic(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, r := range map[string]Repository{
+		"in the file":    {Key: string(classic) + string(quantum)},
+		"as a recipient": {Key: string(quantum), Recipients: []string{recipient}},
+	} {
+		_, _, err := r.keys()
+		if err == nil {
+			t.Fatalf("%s: got no error, want one", name)
+		}
+		const want = "keep the key that the repository was created with"
+		if got := keyFailure(err).Hint; !strings.Contains(got, want) {
+			t.Errorf("%s: got the hint %q, want %q", name, got, want)
 		}
 	}
 }

@@ -85,8 +85,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	}
 	identities, recipients, err := j.Repository.keys()
 	if err != nil {
-		return &Failure{Code: "key", Text: "invalid encryption key: " + err.Error(), Hint: "create a key with: " +
-			"roundtable backup keygen"}
+		return keyFailure(err)
 	}
 	bucket, err := store.Open(ctx, j.storeURL(), store.Options{
 		Env: j.Repository.Env, Outage: j.Outage, Limits: store.NewLimits(j.Repository.Upload, j.Repository.Download), MaxObject: maxObject,
