@@ -30,6 +30,7 @@ const (
 	followInterval    = 250 * time.Millisecond // so that a busy log is fetched in batches
 	followRetryDelay  = 2 * time.Second
 	gapNotice         = "lines are missing here: they were discarded before they could be read"
+	onlyBlocksNotice  = "there are only lines about blocks; to see them, add --source nodeos"
 )
 
 func logsCommand() *cobra.Command {
@@ -84,10 +85,13 @@ Unless you pass --source nodeos, the line that nodeos logs for each block does n
 func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Config, follow bool) error {
 	onTerminal := con.human() && con.out.Width > 0
 	hidesBlocks := onTerminal && log.filter.Source != wire.SourceNodeos
+	var fetched, shown int
 	show := func(page wire.LogPage) error {
+		fetched += len(page.Lines)
 		if hidesBlocks {
 			page.Lines = slices.DeleteFunc(page.Lines, blockline.Is)
 		}
+		shown += len(page.Lines)
 		if page.Gap {
 			con.err.Line(gapNotice)
 		}
@@ -110,6 +114,9 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 		if saved, err = manager.ReadSaved(cfg); err == nil {
 			err = log.readSaved(saved, show)
 		}
+	}
+	if err == nil && fetched > 0 && shown == 0 {
+		con.err.Line(onlyBlocksNotice)
 	}
 	if !follow {
 		return err

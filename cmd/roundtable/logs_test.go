@@ -90,3 +90,12 @@ func TestBlockLinesHideNoMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestATerminalSaysWhyItShowsNoLine(t *testing.T) {
+	for log, want := range map[string]bool{"1 2 3": true, "1 started 2": false} {
+		_, shown := newTerminal(t, 24, 80).run(nil, "logs", "m1", "--since", "1h", "--server", serveLog(t, log))
+		if got := strings.Contains(shown, onlyBlocksNotice); got != want {
+			t.Errorf("the log %q: got %q, want the notice: %t", log, shown, want)
+		}
+	}
+}
