@@ -255,7 +255,7 @@ func TestKeygen(t *testing.T) {
 	}
 	code, out, errs = command("backup", "keygen", file)
 	if again, _ := os.ReadFile(file); code != exit.Failed || out != "" ||
-		!strings.Contains(errs, "hint: nothing was changed") || !bytes.Equal(again, text) {
+		!strings.Contains(errs, file+" already exists\nhint: nothing was changed") || !bytes.Equal(again, text) {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	if code, _, _ = command("backup", "keygen", filepath.Join(file, "x")); code != exit.Failed {

@@ -270,12 +270,13 @@ the key, they cannot be read.`,
 		if err != nil {
 			return err
 		}
-		if err := durable.Create(args[0], text); err != nil {
-			hint := "choose another file, in an existing folder"
-			if errors.Is(err, os.ErrExist) {
-				hint = "nothing was changed: overwriting a key would make its backups unreadable"
-			}
-			return exit.New(exit.Failed, err.Error(), hint)
+		err = durable.Create(args[0], text)
+		if errors.Is(err, os.ErrExist) {
+			return exit.New(exit.Failed, args[0]+" already exists",
+				"nothing was changed: overwriting a key would make its backups unreadable")
+		}
+		if err != nil {
+			return exit.New(exit.Failed, err.Error(), "choose another file, in a folder that you can write to")
 		}
 		if con.human() {
 			con.err.Line("the key is in %s; its public key (the age recipient):", args[0])
