@@ -22,6 +22,7 @@ const (
 // lives through a first month. With -v, it prints each screen.
 func TestChecklist(t *testing.T) {
 	nodeos := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	needLinkFaults(t)
 	servers.InstallS3()
 	oldestDebian.need(t, "v0.0.1", "v0.0.2")
 	s := newSite(t, build(t, "v0.0.1"), nodeos)
@@ -174,27 +175,34 @@ func (s *site) rotateSecret() {
 
 // replaceHost returns the new host of m2, whose old one is lost.
 func (s *site) replaceHost() *machine {
-	bp1, bp4 := s.hosts[0], s.newHost("bp4.example.org")
-	bp1.trustedBy(bp4)
-	s.hosts[1] = bp4
-	bp1.until("m2 is missed", "roundtable status || true", "m2 is not alive")
+	s.hosts[0].until("m2 is missed", "roundtable status || true", "m2 is not alive")
+	return s.replaceM2("bp4", func() {})
+}
+
+// replaceM2 follows "Replace a member", and returns the new host. It calls afterRemoval before that host joins.
+func (s *site) replaceM2(name string, afterRemoval func()) *machine {
+	bp1 := s.hosts[0]
+	host := s.newHost(name + ".example.org")
+	bp1.trustedBy(host)
+	s.hosts[1] = host
 
 	page := read(s.t, "troubleshooting.md", "## Replace a member")
 	invitation := bp1.typeIn(page.take("", 0, "m3", "m2"))
-	join := read(s.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp4",
+	afterRemoval()
+	join := read(s.t, "install.md", "## Three hosts").take("2.", 1, "bp2", name,
 		"snapshot.bin", setup.SnapshotName("snapshot.bin"))
-	s.register(s.keyIn(bp4.typeWithJoinString(join, invitation), "regfinkey"))
+	s.register(s.keyIn(host.typeWithJoinString(join, invitation), "regfinkey"))
 	s.awaitLack("m2", "notifications", "backup", "jobs", "finalizer")
 
-	bp1.typeIn(page.take("", 1, "bp3", "bp4"))
+	bp1.typeIn(page.take("", 1, "bp3", name))
 	page.complete()
-	s.copyCAKey(bp4) // the lost host had the second copy
+	s.copyCAKey(host) // the old host had the second copy
 	s.awaitEqualSettings()
 	bp1.until("status says how m2 gets the others' nodeos", "roundtable status || true",
 		`(?s)on m2, first .*upgrade.source.*roundtable upgrade v1.2.3`)
-	s.allowDownloads(bp4)
+	s.allowDownloads(host)
 	bp1.typeIn(read(s.t, "operate.md", "## Upgrade nodeos").take("", 1))
-	return bp4
+	return host
 }
 
 // relyOn leaves a backup and the job to m2 alone.

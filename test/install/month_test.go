@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,8 +26,13 @@ const messagesPerIncident = 4
 // A lost vote has a cure of its own, so it is never folded into the message about its cause.
 const messagesPerLostVote = 2
 
-// liveAMonth does an operator's work by the manual, with two incidents in between. It judges the messages of each part,
-// and the slots and votes of all but the incidents. With -v, it prints the messages.
+// everyTurn is long enough for each of three members to send what it thinks is due, even without a leader.
+const everyTurn = 100 * time.Second
+
+var saysProducing = regexp.MustCompile(`(Producing|Still producing,) on m\d`)
+
+// liveAMonth does an operator's work by the manual, with three incidents in between. It judges the messages of each
+// part, and the slots and votes of all but the losses of hosts. With -v, it prints the messages.
 func (s *site) liveAMonth() {
 	s.expectMessages("the checklist", 0)
 	s.planned("three reboots", s.rebootAll)
@@ -54,11 +60,44 @@ func (s *site) liveAMonth() {
 	bp4 := s.replaceHost()
 	s.relyOn(bp4)
 	s.expectMessages("a dead holder and its replacement", messagesPerIncident)
+	s.planned("a move to a new host", s.moveToNewHost)
+	s.breakALink()
 	s.judge()
 
 	s.loseTheMajority()
 	s.planned("leaving", s.moveOut)
 	s.judge()
+	s.t.Logf("the month had %d messages, and leaves the incidents %q", s.messagesSeen, s.openIncidents())
+}
+
+// moveToNewHost replaces m2 while it runs. The operator is slow to stop its old service.
+func (s *site) moveToNewHost() {
+	s.produceOnM1()
+	old := s.hosts[1]
+	s.replaceM2("bp5", func() {
+		time.Sleep(everyTurn)
+		if screen := old.typeIn("roundtable status || true"); strings.Contains(screen, "roundtable recover") {
+			s.t.Errorf("got this screen on the removed member, want no advice to recover:\n%s", screen)
+		}
+		old.typeIn("systemctl disable --now roundtable")
+	})
+}
+
+// breakALink parts the holder from a standby for a while. Both still reach the leader, so production continues.
+func (s *site) breakALink() {
+	const part = "a broken link"
+	s.chain.step(part)
+	s.produceOnM1()
+	bp1 := s.hosts[0]
+	bp1.typeIn("roundtable leader transfer --to m3")
+	repair := bp1.dropTrafficWith(s.hosts[1])
+	time.Sleep(everyTurn)
+	messages := s.inbox.bodies("/chat")[s.messagesSeen:]
+	if len(messages) == 0 || strings.Contains(strings.Join(messages, "\n"), "resolved") {
+		s.t.Errorf("got the messages %q while the link is down, want a warning and no all-clear", messages)
+	}
+	repair()
+	s.expectMessages(part, messagesPerIncident)
 }
 
 // loseTheMajority cuts the power of both attached hosts for a while.
@@ -141,6 +180,9 @@ func (s *site) expectMessages(part string, most int) {
 	messages = slices.DeleteFunc(messages, func(m string) bool { return strings.Contains(m, "a test message from") })
 	if len(messages) > most {
 		s.t.Errorf("%s: got %d messages, want at most %d", part, len(messages), most)
+	}
+	if len(messages) > 0 && !saysProducing.MatchString(messages[len(messages)-1]) {
+		s.t.Errorf("%s: got the last message %q, want one that says that we produce", part, messages[len(messages)-1])
 	}
 }
 
