@@ -44,7 +44,7 @@ func (s *Snapshot) followsChain() bool {
 	if r.Node != "running" || !s.onOurChain(r) || r.Isolation.Absent > 0 {
 		return false
 	}
-	maxAge := chain.Slot(serving.MaxHeadAge)
+	maxAge := serving.MaxHeadAge
 	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 		maxAge = maxGaplessHeadAge
 	}

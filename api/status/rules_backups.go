@@ -59,8 +59,8 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 	return reported
 }
 
-// unlistedFailures returns a summary for each repository and kind that has none, and whose newest backup failed. Without
-// a plan, that is so if a first backup never began, or a sweep has removed it from the catalog.
+// unlistedFailures returns a summary for each repository and kind that has none, and whose newest backup failed.
+// Without a plan, that is so if a first backup never began, or a sweep has removed it from the catalog.
 //
 // It reads only the recent operations: of older ones the state keeps a failure, but not the success that followed it.
 func (s *Snapshot) unlistedFailures(listed []*BackupSummary) (list []*BackupSummary) {

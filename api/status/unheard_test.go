@@ -27,12 +27,19 @@ func TestARunningMemberIsNotCalledDead(t *testing.T) {
 		change     func(*fixture)
 		code, want string
 	}{
-		"probes reach it":      {func(f *fixture) { f.silentFor(time.Minute, "b", true) }, wire.AlertMemberDown, runs},
-		"probes have failed":   {func(f *fixture) { f.silentFor(time.Minute, "b", false) }, wire.AlertMemberDown, isDead},
-		"probes may yet fail":  {func(f *fixture) { f.silentFor(5*time.Second, "b", true) }, wire.AlertMemberDown, isDead},
-		"it leads":             {func(f *fixture) { f.silentFor(time.Minute, "b", false); f.lead("b") }, wire.AlertMemberDown, runs},
-		"it extends its lease": {func(f *fixture) { holdsFor(f, time.Minute) }, wire.AlertHolderSilent, "it still extends its lease"},
-		"its lease may end":    {func(f *fixture) { holdsFor(f, 3*time.Second) }, wire.AlertHolderSilent, "then failover"},
+		"probes reach it":     {func(f *fixture) { f.silentFor(time.Minute, "b", true) }, wire.AlertMemberDown, runs},
+		"probes have failed":  {func(f *fixture) { f.silentFor(time.Minute, "b", false) }, wire.AlertMemberDown, isDead},
+		"probes may yet fail": {func(f *fixture) { f.silentFor(5*time.Second, "b", true) }, wire.AlertMemberDown, isDead},
+		"it leads": {
+			func(f *fixture) {
+				f.silentFor(time.Minute, "b", false)
+				f.lead("b")
+			}, wire.AlertMemberDown, runs,
+		},
+		"it extends its lease": {
+			func(f *fixture) { holdsFor(f, time.Minute) }, wire.AlertHolderSilent, "it still extends its lease",
+		},
+		"its lease may end": {func(f *fixture) { holdsFor(f, 3*time.Second) }, wire.AlertHolderSilent, "then failover"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)

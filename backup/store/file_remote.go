@@ -4,13 +4,15 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/fsutil"
 )
 
 // meaningOfEIO returns what a failed read says about a file. Only a local disk's EIO is evidence of damage: a soft NFS
 // mount, for example, reports a timeout that way.
 func meaningOfEIO(file *os.File) Code {
 	var st unix.Statfs_t
-	if unix.Fstatfs(int(file.Fd()), &st) != nil || mayBeRemote(uint32(st.Type)) {
+	if fsutil.Statfs(file.Name(), &st) != nil || mayBeRemote(uint32(st.Type)) {
 		return Lost
 	}
 	return Unreadable

@@ -205,9 +205,9 @@ func (m *model) disturbMembers() {
 		m.cutLink(i, j, longest)
 	case i != j && m.oneIn(400):
 		m.fault(&member.deafTo[j], longest, fmt.Sprintf("%d does not hear %d", i, j))
-	case m.oneIn(600):
+	case m.oneIn(600): //nolint:gocritic // each case is a new draw
 		m.isolate(i, longest)
-	case m.oneIn(600):
+	case m.oneIn(600): //nolint:gocritic // each case is a new draw
 		m.fault(&member.failing, longest, fmt.Sprintf("%d cannot deliver", i))
 	case m.oneIn(1200):
 		m.takeReceiverAway(longest)

@@ -136,8 +136,8 @@ func (d Dirs) Monitored() []string {
 }
 
 // Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders set by
-// options, and the targets of links in any of them. Config and ProtocolFeatures are omitted. A folder that hangs has the
-// targets that it had last, or else stands for itself.
+// options, and the targets of links in any of them. Config and ProtocolFeatures are omitted. A folder that hangs has
+// the targets that it had last, or else stands for itself.
 func (d Dirs) Real() []string {
 	dirs := []string{d.Data}
 	for _, f := range d.optionFolders {

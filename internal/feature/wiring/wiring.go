@@ -20,7 +20,8 @@ type Cluster interface {
 	capability.FollowerTracker
 }
 
-// SetCluster is control.Manager.SetCluster for a cluster that has all optional methods, such as those of [L15] and [S16].
+// SetCluster is control.Manager.SetCluster for a cluster that has all optional methods, such as those of [L15] and
+// [S16].
 func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
 
 // OpenCluster is cluster.Open, but requires the options that enable all rules.

@@ -31,5 +31,6 @@ func NewClassic(now time.Time) (text []byte, recipient string, err error) {
 }
 
 func format(created time.Time, recipient, identity string) []byte {
-	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", created.UTC().Format(time.RFC3339), recipient, identity)
+	date := created.UTC().Format(time.RFC3339)
+	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", date, recipient, identity)
 }

@@ -27,8 +27,8 @@ func (e *exam) nodeosLimit() time.Duration {
 	return networkLimit
 }
 
-// run makes a check, or fails l if it does not end within limit. The check works on a copy of the exam, because one that
-// waits for a file system cannot be stopped, and may go on beside the later checks.
+// run makes a check, or fails l if it does not end within limit. The check works on a copy of the exam, because one
+// that waits for a file system cannot be stopped, and may go on beside the later checks.
 func (e *exam) run(ctx context.Context, l line, limit time.Duration, check func(*exam, context.Context)) {
 	if ctx.Err() != nil {
 		return

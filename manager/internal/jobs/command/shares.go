@@ -49,6 +49,7 @@ func awaitShares(ctx context.Context, c spec.Command, a runner.Attempt) error {
 func touch(paths []string) {
 	for _, path := range paths {
 		_, _ = os.Stat(path)
+		//nolint:forbidigo // fsutil.Statfs would stop waiting, and the caller has its own limit
 		_ = unix.Statfs(filepath.Dir(path), new(unix.Statfs_t)) // unlike stat, this is not answered from a cache
 	}
 }

@@ -30,7 +30,8 @@ func TestARangeJobIsBehindOnlyIfItShouldHaveRun(t *testing.T) {
 		j.Spec.Range = fsm.RangeSpec{Piece: 1000, Parallel: 1}
 		j.Cursor = testLIB - uint32(2*c.lag.Seconds())
 		alerts := evaluate(newTracker(t), s, j)
-		if got := slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Code == wire.AlertJobBehind }); got != c.want {
+		got := slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Code == wire.AlertJobBehind })
+		if got != c.want {
 			t.Errorf("%s: got %+v, want job_behind: %v", name, alerts, c.want)
 		}
 	}

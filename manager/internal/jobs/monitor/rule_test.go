@@ -78,7 +78,8 @@ func skip(j *fsm.Job, n, attempts int, d time.Duration) {
 // follow makes j a range that follows the chain, and is running.
 func follow(j *fsm.Job, lag uint32) {
 	j.Spec.When, j.Due, j.Spec.Range, j.Cursor = fsm.JobSchedule{}, 0, fsm.RangeSpec{Piece: 100, Parallel: 1}, testLIB-lag
-	j.Firing = &fsm.Firing{Started: ago(time.Second), Attempts: 1, Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1, Started: ago(time.Second)}}}}
+	running := fsm.Piece{Attempt: &fsm.Attempt{ID: 1, Started: ago(time.Second)}}
+	j.Firing = &fsm.Firing{Started: ago(time.Second), Attempts: 1, Pieces: []fsm.Piece{running}}
 }
 
 func fail(j *fsm.Job) {

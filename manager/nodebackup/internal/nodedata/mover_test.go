@@ -177,7 +177,9 @@ func TestARestoreOutlastsAMissingMount(t *testing.T) {
 	r.must(r.Replace(7, "b", r.paths.Data("restore/b"), r.paths.Data("restore/b/snapshot.bin"), ""))
 	r.must(r.MarkUp())
 	r.must(os.RemoveAll(r.paths.Data()))
-	m, err := Open(Options{Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step, Unmounted: true})
+	m, err := Open(Options{
+		Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step, Unmounted: true,
+	})
 	r.must(err)
 	if _, unsettled := m.Unsettled(); !unsettled {
 		t.Error("got a committed restore, want one that can still be rolled back")
