@@ -150,7 +150,10 @@ func (p *rollPlan) unchangedFailsToo(spared string) bool {
 // windowFault returns a changed member that kept the lease but missed blocks, and describes the fault.
 func (p *rollPlan) windowFault() (id, fault string) {
 	for _, w := range trial.Windows(p.state, p.step.Since) {
-		if holder := trial.HolderOf(p.state, w); !trial.Signed(w) && p.isOnTrial(holder) {
+		if trial.Signed(w) || trial.Interrupted(p.state, w) {
+			continue
+		}
+		if holder := trial.HolderOf(p.state, w); p.isOnTrial(holder) {
 			return holder, fmt.Sprintf("its node missed %d of %d slots with the change", w.Missed, w.Due)
 		}
 	}

@@ -108,6 +108,9 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a hang at version 9":    {lost().sick("b").atVersion(9), "turn roll back of b"},
 		"the report may be late": {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
 		"one stall of the host":  {lost(), "handoff to "},
+		"a power cut in its window": {
+			onTrial(upgrade).window(6).failedOverTo("a").after(leaseLossReportTimeout), "handoff to ",
+		},
 		"a second failover": {lost().handedOverTo("c").failedOverTo("a").after(leaseLossReportTimeout),
 			"verdict: c: it lost"},
 		"its blocks are missing": {onTrial(upgrade).window(2), "verdict: b: its node missed 10 of 12"},

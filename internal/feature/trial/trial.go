@@ -37,6 +37,14 @@ func HolderOf(s *fsm.State, w fsm.Window) string {
 	return ""
 }
 
+// Interrupted reports whether a window belongs to a lease that ended without a release, as when its holder's host
+// failed. The slots that it missed then say nothing about the node.
+func Interrupted(s *fsm.State, w fsm.Window) bool {
+	return slices.ContainsFunc(s.Past, func(l fsm.Lease) bool {
+		return !l.Released && l.First <= w.First && w.First <= l.Last
+	})
+}
+
 // Passed reports whether a member signed a window after since (Unix ms), and afterward neither missed a window nor lost
 // the lease in a failover.
 func Passed(s *fsm.State, id string, since int64) bool {
