@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/test/files"
 )
 
 const unknownUID = 4242 // a user that no machine has
@@ -163,26 +165,25 @@ func TestRealACL(t *testing.T) {
 // TestMounts: Kubernetes mounts have permissive modes, but are safe because they are read-only. A volume's root may be
 // open to everyone.
 func TestMounts(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount")
+	if !files.HasOwnMounts(t) {
+		return
 	}
 	t.Setenv("INVOCATION_ID", "") // restores it
 	top := t.TempDir()
+	t.Cleanup(func() {
+		_ = unix.Unmount(filepath.Join(top, "etc"), 0)
+		_ = unix.Unmount(filepath.Join(top, "home"), 0)
+	})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // never unlocked: the thread must exit with its mounts and its user
+		runtime.LockOSThread() // never unlocked: the thread must exit with its user
 		must := func(errs ...error) {
 			if err := errors.Join(errs...); err != nil {
 				t.Error(err)
 				runtime.Goexit()
 			}
 		}
-		if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_FS); err != nil {
-			t.Log("skipped: no mounts here:", err)
-			return
-		}
-		must(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
 		for _, name := range []string{"etc", "home"} {
 			must(os.Mkdir(filepath.Join(top, name), 0o755), unix.Mount("tmpfs", filepath.Join(top, name), "tmpfs", 0, "mode=0777"))
 		}
