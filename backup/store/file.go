@@ -235,7 +235,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 		}
 		if _, err := io.ReadFull(file, rest[:n]); err != nil {
 			if errors.Is(err, syscall.EIO) {
-				err = fmt.Errorf("%w: %w", meaningOfEIO(file), err)
+				err = fmt.Errorf("%w: %w", meaningOfEIO(file.Name()), err)
 			}
 			return nil, err
 		}

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"os"
-
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/fsutil"
@@ -10,9 +8,9 @@ import (
 
 // meaningOfEIO returns what a failed read says about a file. Only a local disk's EIO is evidence of damage: a soft NFS
 // mount, for example, reports a timeout that way.
-func meaningOfEIO(file *os.File) Code {
+func meaningOfEIO(path string) Code {
 	var st unix.Statfs_t
-	if fsutil.Statfs(file.Name(), &st) != nil || mayBeRemote(uint32(st.Type)) {
+	if fsutil.Statfs(path, &st) != nil || mayBeRemote(uint32(st.Type)) {
 		return Lost
 	}
 	return Unreadable

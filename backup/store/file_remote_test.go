@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"os"
 	"syscall"
 	"testing"
 
@@ -10,16 +9,11 @@ import (
 )
 
 func TestOnlyALocalReadErrorIsDamage(t *testing.T) {
-	file, err := os.Open("/proc/self/stat") // TMPDIR could be remote
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := meaningOfEIO(file); got != Unreadable {
+	if got := meaningOfEIO("/proc/self/stat"); got != Unreadable { // TMPDIR could be remote
 		t.Errorf("on a local file system: got %s, want %s", got, Unreadable)
 	}
-	file.Close()
-	if got := meaningOfEIO(file); got != Lost {
-		t.Errorf("on a file system that does not answer: got %s, want %s", got, Lost)
+	if got := meaningOfEIO("/proc/self/missing"); got != Lost {
+		t.Errorf("on a file system that cannot be examined: got %s, want %s", got, Lost)
 	}
 	if !mayBeRemote(unix.NFS_SUPER_MAGIC) {
 		t.Error("NFS counts as local")
