@@ -44,7 +44,8 @@ var vaultMutants = []mutant{
 	{
 		name: "backup: a rescue deletes the state itself", guard: wayBack, file: "manager/nodebackup/rescue.go",
 		edits: []string{"\t\"slices\"\n", "\t\"os\"\n\t\"slices\"\n",
-			"suffix := nodedata.SuffixState\n", "suffix := nodedata.SuffixState\n\t_ = os.RemoveAll(s.paths.Data(\"state\"))\n"},
+			"\treturn \"\", s.loadSnapshot(tx, c, plan, asideSuffix(exit))\n",
+			"\t_ = os.RemoveAll(s.paths.Data(\"state\"))\n\treturn \"\", s.loadSnapshot(tx, c, plan, asideSuffix(exit))\n"},
 		pkg: "manager/nodebackup", by: []string{"TestOnlyTheMoverTouchesTheNodesData"},
 		world: "a node's data is deleted without a journal, and cannot be put back",
 	},
