@@ -13,7 +13,7 @@ import (
 // dropUnwrittenFiles deletes the small files that a power loss or a full disk left without content, and returns their
 // paths. Call it only while no nodeos is using them.
 func dropUnwrittenFiles(dirs nodedirs.Dirs) (dropped []string, err error) {
-	dropped = dirs.Unwritten()
+	dropped = nodedirs.Unwritten(dirs)
 	for _, path := range dropped {
 		err = errors.Join(err, os.Remove(path))
 	}

@@ -13,7 +13,7 @@ import (
 //
 // The block log and the state database have rules of their own. A finalizer's safety.dat is never listed: even an empty
 // one shows that votes may have been forgotten.
-func (d Dirs) Unwritten() (paths []string) {
+func Unwritten(d Dirs) (paths []string) {
 	for _, files := range []struct{ dir, pattern string }{
 		{d.ProtocolFeatures, "BUILTIN-*.json"},
 		{d.State, "chain_head.dat"},

@@ -27,7 +27,7 @@ func TestUnwritten(t *testing.T) {
 			if ofNodeos && len(content) <= len(zeros) {
 				want = []string{filepath.Join(home, name)}
 			}
-			if got := Of(home+"/config", home+"/data", nil).Unwritten(); !slices.Equal(got, want) {
+			if got := Unwritten(Of(home+"/config", home+"/data", nil)); !slices.Equal(got, want) {
 				t.Errorf("%s with %d bytes: got %v, want %v", name, len(content), got, want)
 			}
 		}
