@@ -17,7 +17,7 @@ import (
 
 func TestDetachWithStalePeers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("starts a cluster")
+		t.Skip("starts real processes")
 	}
 	detachWithStalePeers(t, filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos"))
 }
