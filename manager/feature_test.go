@@ -82,8 +82,8 @@ func TestFeature(t *testing.T) {
 	})
 
 	expectLine(t, c, http.MethodPost, "/kettle", "boiling")
+	expectLine(t, c, http.MethodGet, "/cluster/events", `"code":"kettle_boils"`) // waits until the member has caught up
 	expectLine(t, c, http.MethodGet, "/cluster", `"code":"kettle_boils"`)
-	expectLine(t, c, http.MethodGet, "/cluster/events", `"code":"kettle_boils"`)
 	expectLine(t, c, http.MethodGet, "/metrics", `roundtable_alerts{code="kettle_boils",severity="critical"} 1`)
 	poll.True(t, time.Minute, "the notification", notified.Load)
 	poll.Equal(t, time.Minute, "running loops", k.loops.Load, 2)
