@@ -67,9 +67,10 @@ func (s *Server) identifyByToken(header []string) (Identity, error) {
 		return Identity{}, unauthenticated(reasonBadToken,
 			"the Authorization header does not contain a roundtable token")
 	}
+	catchingUp := s.isCatchingUp() // asked for every token, so that a later election does not look like a start
 	t, known := s.state().Tokens[id]
 	switch {
-	case !known && s.isCatchingUp():
+	case !known && catchingUp:
 		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and has not loaded all tokens yet",
 			"retry in a second, or try another member")
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(t.Hash)) != 1 || !known:
