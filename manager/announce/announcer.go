@@ -176,7 +176,9 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 		wait = min(wait, maxOutageRetry)
 	}
 	backingOff := r.failures > 0 && in.now.Sub(r.failedAt) < r.retryDelay(wait)
-	return len(due) > 0 && !r.busy && !backingOff && (!in.contended || in.isTurn())
+	ready := !r.busy && !backingOff
+	hasTurn := !in.contended || in.isTurn()
+	return len(due) > 0 && ready && hasTurn
 }
 
 // findProblem describes the receivers' problems. An unusable file counts even before a send fails.
