@@ -12,6 +12,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/cluster"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/security"
@@ -26,6 +27,8 @@ type fakeMember struct {
 func (m fakeMember) View() (*fsm.State, <-chan struct{}) { return m.state, nil }
 func (fakeMember) Peers() map[string]health.Peer         { return nil }
 func (fakeMember) Removed() bool                         { return false }
+func (fakeMember) Leader() (id, addr string)             { return "m1", "m1:9070" }
+func (fakeMember) Metrics() cluster.Metrics              { return cluster.Metrics{CommitIndex: 1, AppliedIndex: 1} }
 
 // network connects the members' APIs, and records which of them were asked.
 type network struct {
