@@ -273,7 +273,7 @@ func (c *stepRunner) stopBlockedReason(ctx context.Context, j *stepRun) string {
 
 // awaitHealthy returns once the node has passed its health check.
 func (c *stepRunner) awaitHealthy(ctx context.Context, report func(percent int, text string)) error {
-	if err := c.updater.Prove(ctx, c.bestOtherHead, c.connected, report); err != nil {
+	if err := c.proveUnlessForked(ctx, report); err != nil {
 		return err
 	}
 	s, _ := c.cluster.View()
