@@ -14,8 +14,8 @@ import (
 // that no raft entry could record, because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
-// its holder may have signed every slot in it. Only the holder's node, or that of a member running since before the
-// lease ended, can show how many were signed.
+// its holder may have signed every slot in it. Only the holder's node, or that of a member which followed the lease, can
+// show how many were signed.
 func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
@@ -29,7 +29,7 @@ func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head cha
 		if !hasHead(p) || p.Report.Incarnation != m.Incarnation {
 			continue
 		}
-		if outlivedLease(m, l) || id == l.Holder && p.Report.Head.Slot <= head {
+		if followedLease(m, p, l) || (id == l.Holder && p.Report.Head.Slot <= head) {
 			return ""
 		}
 	}
@@ -68,11 +68,15 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 	why := ""
 	for _, id := range s.MemberIDs() {
 		m, p := s.Members[id], in.peers[id]
-		if !p.Alive || !m.HasNode() || p.Report.Forked {
+		if !m.HasNode() || p.Report.Forked {
 			continue
 		}
 		switch hasHead := hasHead(p); {
-		case hasHead && p.Report.Incarnation == m.Incarnation && outlivedLease(m, s.Lease):
+		case !p.Alive:
+			if s.Lease.Open() && !in.takeOver { // after a power loss, its host may still be booting
+				why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)
+			}
+		case hasHead && p.Report.Incarnation == m.Incarnation && followedLease(m, p, s.Lease):
 			return "" // an ordinary failover
 		case hasHead && p.Report.Head.Slot > in.peers[candidate].Report.Head.Slot:
 			why = fmt.Sprintf("waiting for %s to receive the newest blocks of %s", candidate, id)
@@ -81,6 +85,13 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 		}
 	}
 	return why
+}
+
+// followedLease reports whether a member was running while the holder signed a lease's last blocks. The end of the lease
+// does not tell, since a host may reboot before it. A member that started during the lease needs a later block as proof.
+func followedLease(m fsm.Member, p health.Peer, l fsm.Lease) bool {
+	started := chain.SlotAt(m.Started)
+	return outlivedLease(m, l) && (started <= l.First || started <= p.Report.Head.Slot)
 }
 
 // outlivedLease reports whether a member's manager has been running since before the end of a lease.

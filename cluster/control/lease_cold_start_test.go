@@ -74,6 +74,40 @@ func TestColdStartWaitsForNewerBlocks(t *testing.T) {
 	}
 }
 
+// The holder b lost its power in slot 100, and with it a final block that a's node may have kept.
+func TestColdStartAfterAPowerLoss(t *testing.T) {
+	absent := func(p *health.Peer) { *p = health.Peer{} }
+	for _, c := range []struct {
+		name     string
+		started  chain.Slot // when the managers started; the lease ends in slot 108
+		member   string
+		change   func(*health.Peer)
+		takeOver bool
+		waits    string // "" for a grant
+	}{
+		{"the hosts are back before the lease ends", 105, "a", nodeIs("starting"), false, "the node of a to start"},
+		{"only the standbys are back by then", 105, "b", absent, false, "b could sign until"},
+		{"a standby's host is still booting", 110, "a", absent, false, "waiting for a to start"},
+		{"an operator takes over", 110, "b", absent, true, ""},
+		{"the standbys have blocks from after their start", 95, "b", absent, false, ""},
+		{"the standbys started before the lease", 80, "b", absent, false, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, peers := coldStart()
+			s.Lease = fsm.Lease{Epoch: s.Lease.Epoch, Holder: "b", Incarnation: "earlier", First: 90, Last: 108}
+			for id, m := range s.Members {
+				m.Started = c.started.UnixMilli()
+				s.Members[id] = m
+			}
+			changePeer(peers, c.member, c.change)
+			got := newerBlocksReason(leaseInput{state: s, peers: peers, mayWait: true, takeOver: c.takeOver}, "c")
+			if (got == "") != (c.waits == "") || !strings.Contains(got, c.waits) {
+				t.Errorf("got the reason %q, want %q", got, c.waits)
+			}
+		})
+	}
+}
+
 func TestColdStartDoesNotWaitForever(t *testing.T) {
 	s, peers := coldStart()
 	changePeer(peers, "a", nodeIs("starting"))
