@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/feature/admission"
@@ -79,6 +80,18 @@ func TestMembersAreJudgedByWhatTheyDo(t *testing.T) {
 		"other accounts": func(f *fixture) {
 			f.member("b", func(m *fsm.Member) { m.Producers = []string{"bob"} })
 			f.want("warning producers_differ: member b*bob*alice")
+		},
+		"missed slots name their incident before they are stored": func(f *fixture) {
+			first := slotNow.WindowFirst()
+			for i := range chain.Slot(6) {
+				f.OwnCount.Windows = append(f.OwnCount.Windows, window(first+12*i, 12).Window)
+			}
+			f.at(36, failover,
+				fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no leader", Since: millisAt(2), Until: millisAt(36)})
+			const want = "*missed: there was no raft leader; 72 slots lost to this incident: no leader"
+			if got := f.alert(wire.AlertSlotsMissed, "").Text; !matches(got, want) {
+				f.Errorf("got %q, want %q", got, want)
+			}
 		},
 		"missed slots quote their incident": func(f *fixture) {
 			first := slotNow.WindowFirst() - 12

@@ -144,12 +144,7 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 // returns "". A gate refusal in the last window takes precedence over a routine holder change. cause is short
 // enough for a headline.
 func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
-	worst := &incident{routine: true}
-	for _, i := range history {
-		if i.blameTo >= first && i.missed > worst.missed {
-			worst = i
-		}
-	}
+	worst := s.costliestIncident(history, first)
 	r := s.refusalDuring(last)
 	refused := worst.routine && r != nil
 	switch {
@@ -164,6 +159,27 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 		return r.Member + " could not extend its lease in time", "an election, a disk or the network was slow"
 	}
 	return "", ""
+}
+
+// costliestIncident returns a copy of the incident that cost the most slots, among those that lasted until first; an
+// empty, routine one if there is none. It includes the local windows, which the history lacks just after an outage.
+func (s *Snapshot) costliestIncident(history []*incident, first int64) incident {
+	unstored := map[*incident]int{}
+	for _, w := range s.localWindows() {
+		start, end := w.First.UnixMilli(), (w.First + chain.WindowSlots).UnixMilli()
+		if cause := findCause(history, start, end); cause != nil {
+			unstored[cause] += min(w.Missed, cause.explainedSlots(start, end))
+		}
+	}
+	worst := incident{routine: true}
+	for _, i := range history {
+		missed := i.missed + unstored[i]
+		if i.blameTo >= first && missed > worst.missed {
+			worst = *i
+			worst.missed = missed
+		}
+	}
+	return worst
 }
 
 func (s *Snapshot) checkUncountedSlots(alerts *Alerts) {
