@@ -35,6 +35,7 @@ type incidents struct {
 	last             time.Time // when a leader was last known here
 	previousLeaderAt time.Time // when the previous leader was last known here; zero: not since startup
 	began            time.Time // when the current leader was first known here
+	gapFrom, gapTo   time.Time // the last period of more than minLeaderlessTime in which no leader was known here
 	pending          []fsm.NoteIncident
 }
 
@@ -45,8 +46,13 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if leader != k.leader || now.Sub(k.last) > minLeaderlessTime {
+	afterGap := now.Sub(k.last) > minLeaderlessTime
+	if leader != k.leader || afterGap {
 		k.previousLeaderAt, k.began = k.last, now
+	}
+	if afterGap && !k.last.IsZero() {
+		k.gapFrom = k.last
+		k.gapTo = now
 	}
 	k.leader, k.last = leader, now
 }
@@ -68,13 +74,23 @@ func (k *incidents) recordLeaderless(l fsm.Lease, since, next chain.Slot) {
 		return // there was a leader throughout, but the log stalled
 	}
 	from := first.UnixMilli()
-	if !k.previousLeaderAt.IsZero() {
-		if time.UnixMilli(since.UnixMilli()).Sub(k.previousLeaderAt) < minLeaderlessTime {
+	if ledUntil := k.ledUntil(first); !ledUntil.IsZero() {
+		if time.UnixMilli(since.UnixMilli()).Sub(ledUntil) < minLeaderlessTime {
 			return // there was a leader, but no fit member
 		}
-		from = max(from, k.previousLeaderAt.UnixMilli())
+		from = max(from, ledUntil.UnixMilli())
 	}
 	k.pending = append(k.pending, fsm.NoteIncident{Name: fsm.QuorumLost, Since: from, Until: next.UnixMilli()})
+}
+
+// ledUntil returns when the previous leader was last known, for an outage that began in the slot first. It skips
+// leaders that lasted only a moment when the majority returned. The caller holds k.mu.
+func (k *incidents) ledUntil(first chain.Slot) time.Time {
+	wasBrief := k.previousLeaderAt.Sub(k.gapTo) < minLeaderlessTime
+	if wasBrief && k.gapTo.After(timeOf(first)) {
+		return k.gapFrom
+	}
+	return k.previousLeaderAt
 }
 
 func (k *incidents) next() (fsm.NoteIncident, bool) {

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -106,6 +107,25 @@ func TestLostQuorumIsRecordedOnce(t *testing.T) {
 				sameLines(t, g, c.want)
 			}
 		})
+	}
+}
+
+// TestABriefLeaderHidesNoLostQuorum: the lease ends with slot 104, and a leads again from slot 170, until b takes over.
+func TestABriefLeaderHidesNoLostQuorum(t *testing.T) {
+	for takeover, want := range map[chain.Slot][]fsm.NoteIncident{
+		172: {{Name: fsm.QuorumLost, Since: chain.Slot(105).UnixMilli(), Until: chain.Slot(174).UnixMilli()}},
+		190: nil, // a led for long, and found nobody fit
+	} {
+		var k incidents
+		k.observeLeader("a", timeOf(103))
+		for slot := chain.Slot(170); slot < takeover; slot++ {
+			k.observeLeader("a", timeOf(slot))
+		}
+		k.observeLeader("b", timeOf(takeover))
+		k.recordLeaderless(fsm.Lease{Epoch: 1, Last: 104}, takeover, takeover+2)
+		if !reflect.DeepEqual(k.pending, want) {
+			t.Errorf("b leads from slot %d: got %+v, want %+v", takeover, k.pending, want)
+		}
 	}
 }
 
