@@ -19,11 +19,7 @@ import (
 
 func membersCommand() *cobra.Command {
 	list := func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		return get(cmd.Context(), con, cl.Members, func(w *term.Printer, members []wire.Member) {
-			view.Members(w, members)
-			w.Line("")
-			view.Versions(w, members)
-		})
+		return get(cmd.Context(), con, cl.Members, unlessRemoved(cmd, cl, printMembers))
 	}
 	cmd := remote(&cobra.Command{
 		Use: "members", Aliases: []string{"member"}, Short: "Manage members", Args: onlyArgs(),
@@ -43,12 +39,31 @@ func membersCommand() *cobra.Command {
 	return cmd
 }
 
+func printMembers(w *term.Printer, members []wire.Member) {
+	view.Members(w, members)
+	w.Line("")
+	view.Versions(w, members)
+}
+
+// unlessRemoved wraps render, to print the status instead if the responding member says that it was removed. Such a
+// member hears nobody, and would call all others dead.
+func unlessRemoved[T any](cmd *cobra.Command, cl *client.Client, render func(*term.Printer, T)) func(*term.Printer, T) {
+	return func(w *term.Printer, v T) {
+		o, err := cl.Overview(cmd.Context())
+		if err == nil && o.Standing == wire.StandingRemoved {
+			view.Status(w, o, clusterSelectorOf(cmd).rewriteAlerts(o.Alerts))
+			return
+		}
+		render(w, v)
+	}
+}
+
 func memberShowCommand() *cobra.Command {
 	return remote(&cobra.Command{
 		Use: "show ID", Short: "Show member details, including addresses", Args: cobra.ExactArgs(1),
 		Example: "roundtable members show m1", ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		return get(cmd.Context(), con, bind(cl.Member, args[0]), view.Member)
+		return get(cmd.Context(), con, bind(cl.Member, args[0]), unlessRemoved(cmd, cl, view.Member))
 	})
 }
 
