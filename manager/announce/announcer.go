@@ -237,7 +237,9 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 		nobodyDelivers(l.cfg.State().MemberIDs(), peers)
 	in.someAbsent = slices.ContainsFunc(l.cfg.State().MemberIDs(), func(id string) bool { return !peers[id].Alive })
 	if l.cfg.Snapshot != nil {
-		in.production = productionOf(headline(l.cfg.Snapshot(), in.alerts, false))
+		s := l.cfg.Snapshot()
+		in.production = productionOf(headline(s, in.alerts, false))
+		in.noProducer = s.NoProducer()
 	}
 	// Until this process has joined, its state may predate a power cut.
 	if joined := l.cfg.State().Members[l.cfg.Self].Incarnation == peers[l.cfg.Self].Report.Incarnation; !joined {
@@ -257,7 +259,8 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 	}
 	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped), r.send
 	if l.cfg.Snapshot != nil {
-		m.Production = shorten(headline(l.cfg.Snapshot(), l.alerts(), m.Severity != wire.Info), maxHeadline)
+		s := l.cfg.Snapshot()
+		m.Production = shorten(headline(s, l.alerts(), saysStill(m, s)), maxHeadline)
 		m.Text, res.reported = m.Production+"\n"+m.Text, productionOf(m.Production)
 	}
 	r.tracker.log.recordAttempt(due, res.reported, now)

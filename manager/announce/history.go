@@ -52,6 +52,7 @@ type historyReader struct {
 
 	failoverAt   time.Time // of the last failover
 	failedMember string
+	quorumBackAt time.Time   // the end of the last outage for lack of a quorum
 	losses       []time.Time // the latest losses of production
 	batchUntil   time.Time   // further losses are batched until then
 	quorumLost   *fsm.Event  // kept until presumeQuorumAlert checks it
@@ -108,6 +109,9 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 		if in.now.Sub(at) < failoverWindow {
 			t.failoverAt, t.failedMember = at, lost
 		}
+	}
+	if isQuorumOutage(e) {
+		t.quorumBackAt = time.UnixMilli(e.Until)
 	}
 	if e.Kind == fsm.QuorumLost && t.hasCursor {
 		t.quorumLost = &e

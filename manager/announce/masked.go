@@ -26,8 +26,11 @@ func (t *tracker) suppresses(a *trackedAlert, among []*trackedAlert, now time.Ti
 }
 
 // followsFailover reports whether a warning began around the last failover, and concerns the failed member or results
-// from briefly having no holder.
+// from briefly having no holder. A failover does not explain the slots that a lost quorum has cost.
 func (t *tracker) followsFailover(a *trackedAlert) bool {
+	if a.Alert.Code == wire.AlertSlotsMissed && t.quorumBackAt.Sub(t.failoverAt).Abs() < failoverWindow {
+		return false
+	}
 	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
 		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
 	return a.Alert.Severity != wire.Critical && !alert.NeedsAction(a.Alert) &&

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
@@ -35,9 +36,9 @@ func productionOf(headline string) production {
 	return producing
 }
 
-// headline says whether and where we are producing, in the same words as the web page. newProblem means that the
-// message reports a new problem.
-func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
+// headline says whether and where we are producing, in the same words as the web page. still means that the message
+// reports a new problem, which has not interrupted production.
+func headline(s *status.Snapshot, alerts []wire.Alert, still bool) string {
 	has := func(codes ...string) bool {
 		return slices.ContainsFunc(alerts, func(a wire.Alert) bool {
 			return a.Severity != wire.Info && slices.Contains(codes, a.Code)
@@ -47,13 +48,13 @@ func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
 		for i, id := range members {
 			members[i] = withHost(id, hostOf(s.State, id))
 		}
-		if newProblem {
+		if still {
 			return "Still " + strings.ToLower(activity) + ", on " + strings.Join(members, ", ") + "."
 		}
 		return activity + " on " + strings.Join(members, ", ") + "."
 	}
 	switch standing := s.Standing(); {
-	case standing == wire.StandingChainOnly && newProblem:
+	case standing == wire.StandingChainOnly && still:
 		return "Still producing: our last window was signed."
 	case standing == wire.StandingChainOnly:
 		return "Producing: our last window was signed."
@@ -86,6 +87,40 @@ func headline(s *status.Snapshot, alerts []wire.Alert, newProblem bool) string {
 		return productionUnknown
 	}
 	return yes("Producing", holder)
+}
+
+// saysStill reports whether a message is about a new problem that has not interrupted production.
+func saysStill(m Message, s *status.Snapshot) bool {
+	return m.Severity != wire.Info && !slices.ContainsFunc(m.Events, Event.reportsLoss) && !justResumed(s)
+}
+
+// reportsLoss reports whether an event is about missed slots, or about the start or end of an outage.
+func (e Event) reportsLoss() bool {
+	if e.Code == wire.AlertSlotsMissed {
+		return true
+	}
+	severity := e.Severity
+	if e.eased {
+		severity = wire.Critical
+	}
+	return claimsOutage(wire.Alert{Code: e.Code, Severity: severity})
+}
+
+// justResumed reports whether an outage has ended within failoverWindow. No alert may have been sent about it.
+func justResumed(s *status.Snapshot) bool {
+	isRecent := func(ms int64) bool { return s.Now.Sub(time.UnixMilli(ms)) < failoverWindow }
+	if past, first := s.State.Past, s.State.Lease.First.UnixMilli(); len(past) > 0 && isRecent(first) {
+		vacantSince := (past[len(past)-1].Last + 1).UnixMilli()
+		if first-vacantSince >= minAlertAge.Milliseconds() {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.State.History, func(e fsm.Event) bool { return isQuorumOutage(e) && isRecent(e.Until) })
+}
+
+// isQuorumOutage reports whether a history line records a lost quorum that lasted longer than an election.
+func isQuorumOutage(e fsm.Event) bool {
+	return e.Kind == fsm.QuorumLost && e.Until-e.Since >= minAlertAge.Milliseconds()
 }
 
 func hostOf(s *fsm.State, id string) string {

@@ -34,6 +34,9 @@ func (p *plan) addAllClear() bool {
 		State: Happened, Code: codeProducing, Severity: wire.Info, Since: wire.FormatTime(p.productionSince),
 		Text: "production is running",
 	}
+	if p.in.noProducer {
+		event.Text = "the cluster is serving"
+	}
 	p.list = append(p.list, notification{event: event, since: since})
 	return true
 }

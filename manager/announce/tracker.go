@@ -60,6 +60,7 @@ type input struct {
 	contended      bool // this member and another both retry the receiver
 	heartbeatWaits bool // the heartbeat is withheld until some member delivers a message
 	someAbsent     bool // a member is not alive
+	noProducer     bool // the cluster has only relays
 	yielded        bool // a node outside the cluster is producing
 	startingUp     bool // too early to send: the peers' reports may not have arrived
 }

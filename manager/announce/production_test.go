@@ -1,0 +1,112 @@
+package announce
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/config"
+	"roundtable/fsm"
+)
+
+// fitHolder returns the view of a member that has been producing for ten slots.
+func fitHolder() *status.Snapshot {
+	s := &status.Snapshot{Self: "a", Leader: "a", Now: time.Unix(1.7e9, 0), Uptime: time.Hour, State: fsm.New()}
+	slot := chain.SlotAt(s.Now.UnixMilli())
+	s.State.Cluster.Producers = []string{"alice"}
+	s.State.Round.Schedule = []string{"alice"}
+	s.State.Members["a"] = fsm.Member{ID: "a"}
+	s.State.Past = []fsm.Lease{{Epoch: 1, Holder: "b", Last: slot - 12}}
+	s.State.Lease = fsm.Lease{Epoch: 2, Holder: "a", First: slot - 10, Last: slot + 4}
+	s.Peers = map[string]health.Peer{"a": {Alive: true, Seen: s.Now, Report: health.Report{Node: "running", Fit: true}}}
+	return s
+}
+
+// headlineOf returns the first line of the message that a member with the view s sends for some events.
+func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
+	t.Helper()
+	a := New(Config{
+		Self: s.Self, State: func() *fsm.State { return s.State }, Snapshot: func() *status.Snapshot { return s },
+		File: t.TempDir() + "/sent",
+	})
+	l := &loop{Announcer: a, config: config.Default(), results: make(chan result, 1)}
+	l.alerts = func() []wire.Alert { return nil }
+	var sent Message
+	r := &receiver{tracker: newTracker(), send: func(_ context.Context, m Message) (string, error) {
+		sent = m
+		return "", nil
+	}}
+	var due []notification
+	for _, e := range events {
+		due = append(due, notification{event: e})
+	}
+	l.start(t.Context(), r, due, s.Now)
+	l.sending.Wait()
+	return sent.Production
+}
+
+func TestAMessageAfterAnOutageDoesNotSayStill(t *testing.T) {
+	const still, again = "Still producing, on a.", "Producing on a."
+	failover := Event{State: Happened, Code: codeFailover, Severity: wire.Warning}
+	missed := Event{State: Begins, Code: wire.AlertSlotsMissed, Severity: wire.Warning}
+	resolved := Event{State: Ended, Code: wire.AlertNoLeader, Severity: wire.Critical}
+	down := Event{State: Begins, Code: wire.AlertMemberDown, Severity: wire.Warning}
+	vacant := fitHolder()
+	vacant.State.Past[0].Last -= 68
+	quorumBack := func(ago time.Duration) *status.Snapshot {
+		s := fitHolder()
+		until := s.Now.Add(-ago).UnixMilli()
+		s.State.History = []fsm.Event{{Kind: fsm.QuorumLost, Since: until - 34_000, Until: until}}
+		return s
+	}
+	for name, c := range map[string]struct {
+		view   *status.Snapshot
+		events []Event
+		want   string
+	}{
+		"an ordinary failover":    {fitHolder(), []Event{failover}, still},
+		"missed slots":            {fitHolder(), []Event{missed}, again},
+		"the end of an outage":    {fitHolder(), []Event{resolved, down}, again},
+		"a late failover":         {vacant, []Event{failover}, again},
+		"the quorum is just back": {quorumBack(10 * time.Second), []Event{down}, again},
+		"it has long been back":   {quorumBack(time.Hour), []Event{down}, still},
+	} {
+		if got := headlineOf(t, c.view, c.events...); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAFailoverDoesNotCoverTheSlotsOfALostQuorum(t *testing.T) {
+	simulate(t, 3, func(_ *testing.T, w *world) {
+		w.change(func() {
+			w.failover("m3", "m2")
+			now := time.Now().UnixMilli()
+			w.record(fsm.Event{Kind: fsm.QuorumLost, Since: now - 34_000, Until: now})
+			w.raise(wire.AlertSlotsMissed, wire.Warning, "")
+		}, time.Minute)
+		w.want("m1, happened failover m3", "m1, begins slots_missed")
+	})
+}
+
+func TestTheAllClearOfRelaysMentionsNoProduction(t *testing.T) {
+	for noProducer, want := range map[bool]string{false: "production is running", true: "the cluster is serving"} {
+		tr, start := newTracker(), time.Unix(1e9, 0)
+		tr.log.put(productionKey, entry{Production: stopped}, start)
+		var got []string
+		for second := range 300 {
+			in := input{now: start.Add(time.Duration(second) * time.Second), production: producing, noProducer: noProducer}
+			if due := tr.update(in); len(due) > 0 {
+				got = append(got, due[0].event.Text)
+				break
+			}
+		}
+		if len(got) != 1 || got[0] != want {
+			t.Errorf("no producer: %v: got %q, want %q", noProducer, got, want)
+		}
+	}
+}
