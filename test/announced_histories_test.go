@@ -52,6 +52,7 @@ func TestTheLastMessageIsTrue(t *testing.T) {
 		{"a broken link", (*onCall).breakLink, 5},
 		{"a link that works one way", (*onCall).breakLinkOneWay, 5},
 		{"a standby without a quorum", (*onCall).cutStandbyFromMembers, 4},
+		{"lost windows", (*onCall).loseWindows, 5},
 		{"a lost sender", (*onCall).loseSender, 4},
 		{"a lost sender that was cut off", (*onCall).loseCutOffSender, 4},
 		{"a removed member that runs on", (*onCall).removeRunningMember, 0},
@@ -118,6 +119,17 @@ func (o *onCall) endureWarning() {
 		return m.Severity != wire.Critical && !resolves
 	})
 	o.wantAtMost(0, "that are critical or resolve something", untrue)
+	box.Must(o.T, o.Heal())
+}
+
+// loseWindows keeps our blocks from the other producers, although all members are sound.
+func (o *onCall) loseWindows() {
+	for _, m := range o.Members {
+		box.Must(o.T, o.CutP2P(m, o.Rest()))
+	}
+	o.awaitMessages("a page that says that we do not produce", func(messages []announce.Message) bool {
+		return len(ringing(messages)) > 0 && !saysProducing.MatchString(lastOf(messages).Production)
+	})
 	box.Must(o.T, o.Heal())
 }
 
