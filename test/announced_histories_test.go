@@ -52,7 +52,7 @@ func TestTheLastMessageIsTrue(t *testing.T) {
 		{"a broken link", (*onCall).breakLink, 5},
 		{"a link that works one way", (*onCall).breakLinkOneWay, 5},
 		{"a standby without a quorum", (*onCall).cutStandbyFromMembers, 4},
-		{"lost windows", (*onCall).loseWindows, 5},
+		{"a lost chain", (*onCall).loseChain, 5},
 		{"a lost sender", (*onCall).loseSender, 4},
 		{"a lost sender that was cut off", (*onCall).loseCutOffSender, 4},
 		{"a removed member that runs on", (*onCall).removeRunningMember, 0},
@@ -122,12 +122,12 @@ func (o *onCall) endureWarning() {
 	box.Must(o.T, o.Heal())
 }
 
-// loseWindows keeps our blocks from the other producers, although all members are sound.
-func (o *onCall) loseWindows() {
+// loseChain parts all our nodes from the other producers, although all members are sound.
+func (o *onCall) loseChain() {
 	for _, m := range o.Members {
 		box.Must(o.T, o.CutP2P(m, o.Rest()))
 	}
-	o.awaitMessages("a page that says that we do not produce", func(messages []announce.Message) bool {
+	o.awaitMessages("a page that does not say that we produce", func(messages []announce.Message) bool {
 		return len(ringing(messages)) > 0 && !saysProducing.MatchString(lastOf(messages).Production)
 	})
 	box.Must(o.T, o.Heal())
