@@ -47,7 +47,8 @@ var (
 func (b *backups) Describe(ch chan<- *prometheus.Desc) { backupMetrics.Describe(ch) }
 
 func (b *backups) Collect(ch chan<- prometheus.Metric) {
-	state, out := b.state(), metrics.Writer(ch)
+	state := b.state()
+	out := metrics.Writer(ch)
 	for _, s := range status.BackupSummaries(state, b.cfg.Now().UnixMilli()) {
 		for _, name := range backupStates {
 			out.Value(metricBackups, float64(s.States[name]), s.Repository, s.Kind, string(name))

@@ -47,7 +47,8 @@ func (b *backups) listPlans(r *Request) (Response, error) {
 }
 
 func (b *backups) showPlan(r *Request) (Response, error) {
-	id, state := r.PathValue("id"), b.state()
+	id := r.PathValue("id")
+	state := b.state()
 	if h, ok := state.Handoffs[id]; ok {
 		return Response{Body: status.PlannedHandoff(id, h)}, nil
 	}
@@ -136,7 +137,9 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
 	v := status.Plan(fsm.New(), p)
 	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // any of these replaces the whole old schedule
-		v.Every, v.Cron, v.Blocks = "", "", 0
+		v.Every = ""
+		v.Cron = ""
+		v.Blocks = 0
 	}
 	return wire.PlanRequest{
 		ID: v.ID, Action: v.Action, Kind: valueOr(c.Kind, v.Kind), Keep: valueOr(c.Keep, v.Keep),
@@ -158,7 +161,8 @@ func valueOr[T any](p *T, fallback T) T {
 }
 
 func (b *backups) deletePlan(r *Request) (Response, error) {
-	id, state := r.PathValue("id"), b.state()
+	id := r.PathValue("id")
+	state := b.state()
 	if _, isHandoff := state.Handoffs[id]; !isHandoff {
 		if _, err := findPlan(state, id); err != nil {
 			return Response{}, err
@@ -270,7 +274,7 @@ func checkSchedule(p fsm.Plan, now time.Time) (err error) {
 			return err
 		}
 	}
-	tooOften := interval > 0 && interval < minDataInterval || p.Blocks > 0 && p.Blocks < minDataBlocks
+	tooOften := (interval > 0 && interval < minDataInterval) || (p.Blocks > 0 && p.Blocks < minDataBlocks)
 	if p.Name == fsm.KindBackup && p.Task.Copies == fsm.CopiesData && tooOften {
 		return badInput(`each data backup stops a node, so 24h is usual; for frequent backups use "kind":"snapshot"`,
 			`a data backup must not run more often than "every":"%s", or "blocks":%d`,

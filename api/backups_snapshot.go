@@ -37,7 +37,8 @@ func (b *backups) restoreSnapshot(r *Request) (Response, error) {
 	if !ok {
 		return Response{}, control.Refuse(operations.ErrBackupRefused, "this manager cannot restore snapshots", "")
 	}
-	restores, s := restorer.SnapshotRestores(), r.server
+	restores := restorer.SnapshotRestores()
+	s := r.server
 	if r.Require(wire.Host) != nil || s.hasMajority(r.Context()) || s.stopping.Load() {
 		return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
 			return restores.Start(downtime.Accept(ctx, body.AcceptDowntime), req, key)

@@ -54,7 +54,8 @@ func runsPerMonth(p fsm.Plan, now time.Time) float64 {
 	if every := max(p.Every, int64(p.Blocks)*chain.SlotMillis); every > 0 {
 		return float64(month.Milliseconds()) / float64(every)
 	}
-	runs, last := 0, now
+	runs := 0
+	last := now
 	for ; runs < maxRuns && last.Sub(now) < 12*month; runs++ {
 		var err error
 		if last, err = operations.NextDue(p, last); err != nil {

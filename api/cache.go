@@ -21,11 +21,13 @@ func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 		body rawBody
 	)
 	return func(*Request) (Response, error) {
-		state, peers := s.state(), s.cfg.Cluster.Peers()
+		state := s.state()
+		peers := s.cfg.Cluster.Peers()
 		mu.Lock()
 		defer mu.Unlock()
 		if last.State != state || !sameMap(last.Peers, peers) || time.Since(at) >= responseTTL {
-			started, v := time.Now(), s.status.Snapshot()
+			started := time.Now()
+			v := s.status.Snapshot()
 			last, at, body = v, started, encode(view(v))
 		}
 		return Response{Body: body}, nil

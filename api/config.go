@@ -38,7 +38,8 @@ func (s *Server) rolloutView(state *fsm.State) *wire.Rollout {
 		v.Operation = strconv.FormatUint(status.Operation, 10)
 	}
 	if o, ok := state.Operation(status.Discarded); ok {
-		v.Discarded, v.DiscardedRevision = strconv.FormatUint(o.ID, 10), o.Roll.Overlaid
+		v.Discarded = strconv.FormatUint(o.ID, 10)
+		v.DiscardedRevision = o.Roll.Overlaid
 	}
 	return v
 }
@@ -123,7 +124,7 @@ func (s *Server) checkOverlay(lines string) error {
 	case len(lines) > fsm.MaxOverlay:
 		return badInput("settings for a single member belong in its template",
 			`"overlay" has %d bytes; the limit is %d`, len(lines), fsm.MaxOverlay)
-	case strings.ContainsFunc(lines, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' || r == 0x7f }):
+	case strings.ContainsFunc(lines, func(r rune) bool { return (r < ' ' && r != '\n' && r != '\t') || r == 0x7f }):
 		return badInput("lines of config.ini, separated by plain newlines", `"overlay" has control characters`)
 	case privateKeys.MatchString(lines):
 		return conflict(fsm.ErrConfig.Rule, "the overlay holds a private key",

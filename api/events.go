@@ -59,7 +59,8 @@ func (s *streams) acquire(client string) (release func(), err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.total--
-		if s.perClient[client]--; s.perClient[client] == 0 {
+		s.perClient[client]--
+		if s.perClient[client] == 0 {
 			delete(s.perClient, client)
 		}
 	}, nil
@@ -188,7 +189,8 @@ func (e *eventStream) addHistory(state *fsm.State) {
 		if event.Index != at.Index {
 			at = wire.Cursor{Index: event.Index}
 		}
-		if at.Line++; e.cursor.Compare(at) < 0 {
+		at.Line++
+		if e.cursor.Compare(at) < 0 {
 			e.event(wire.EventHistory, at.String(), status.Event(event))
 			e.cursor = at
 		}
@@ -213,7 +215,7 @@ func (e *eventStream) addOperations(state *fsm.State) {
 		}
 		v := e.server.operationView(state, o)
 		p := progress{o.Outcome, len(o.Steps), v.Percent, v.Message}
-		if p == last.progress || p.outcome == last.outcome && p.steps == last.steps && e.throttled(last.at) {
+		if p == last.progress || (p.outcome == last.outcome && p.steps == last.steps && e.throttled(last.at)) {
 			continue
 		}
 		e.operations[o.ID] = sentProgress{p, time.Now()}
@@ -231,7 +233,7 @@ func (e *eventStream) addOperations(state *fsm.State) {
 // addBackups sends each backup and plan that changed; removals are in the history. It is throttled because comparing
 // the catalog is expensive, and a scan changes it hundreds of times per second.
 func (e *eventStream) addBackups(state *fsm.State) {
-	if sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans) || e.throttled(e.comparedAt) {
+	if (sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans)) || e.throttled(e.comparedAt) {
 		return
 	}
 	if !sameMap(e.backups, state.Backups) {
@@ -246,12 +248,15 @@ func (e *eventStream) addBackups(state *fsm.State) {
 			e.event(wire.EventPlan, "", status.Plan(state, p))
 		}
 	}
-	e.backups, e.plans, e.comparedAt = state.Backups, state.Plans, time.Now()
+	e.backups = state.Backups
+	e.plans = state.Plans
+	e.comparedAt = time.Now()
 }
 
 // addAlerts sends all alerts when one appears, disappears or changes its severity.
 func (e *eventStream) addAlerts() {
-	alerts, keys := e.server.status.CachedAlerts(), []alertKey{}
+	alerts := e.server.status.CachedAlerts()
+	keys := []alertKey{}
 	for _, a := range alerts {
 		keys = append(keys, alertKey{a.Code, a.Member, a.Subject, a.Severity})
 	}

@@ -53,7 +53,8 @@ type Response struct {
 
 // checkExtensions refuses extensions that are incomplete, or whose names or routes conflict.
 func checkExtensions(extensions []Extension, builtIn []Route) error {
-	names, taken := map[string]bool{}, slices.Clone(builtIn)
+	names := map[string]bool{}
+	taken := slices.Clone(builtIn)
 	for _, e := range extensions {
 		if e.Name == "" || names[e.Name] {
 			return fmt.Errorf("api: extension %q: the name is empty or already in use", e.Name)
@@ -92,7 +93,7 @@ func (rt Route) validate(others []Route) error {
 // overlaps reports whether a request could match both routes. The router would silently pick one and apply its role.
 func (rt Route) overlaps(other Route) bool {
 	sameSegment := func(a, b string) bool {
-		return a == b || a != "" && b != "" && (a[0] == ':' || b[0] == ':')
+		return a == b || (a != "" && b != "" && (a[0] == ':' || b[0] == ':'))
 	}
 	return rt.Method == other.Method &&
 		slices.EqualFunc(strings.Split(rt.Path, "/"), strings.Split(other.Path, "/"), sameSegment)

@@ -10,7 +10,8 @@ import (
 
 // getHistory lists events, newest first. With ?incidents=true it lists one event per incident instead.
 func (s *Server) getHistory(r *Request) (Response, error) {
-	history, query := s.state().History, r.URL.Query()
+	history := s.state().History
+	query := r.URL.Query()
 	incidents := query.Get("incidents")
 	if incidents != "" && incidents != "true" && incidents != "false" {
 		return Response{}, badInput("?incidents=true", "incidents must be true or false, not %.32q", incidents)

@@ -51,7 +51,7 @@ func sameHost(a, b string) bool {
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback() || strings.EqualFold(host, "localhost")
+	return (ip != nil && ip.IsLoopback()) || strings.EqualFold(host, "localhost")
 }
 
 // checkSandboxHost refuses a request to a sandbox unless its Host header is a loopback name. Every sandbox client is an

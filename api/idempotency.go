@@ -22,7 +22,7 @@ func (r *Request) idempotencyKey(body any) (string, error) {
 	const hint = "send one key, such as a UUID"
 	given := r.Header.Values("Idempotency-Key")
 	switch {
-	case len(given) == 0 || len(given) == 1 && given[0] == "":
+	case len(given) == 0 || (len(given) == 1 && given[0] == ""):
 		return "", nil
 	case len(given) > 1:
 		return "", badInput(hint, "the request has %d Idempotency-Key headers", len(given))

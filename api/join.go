@@ -203,14 +203,15 @@ func (s *Server) forwardJoin(r *Request, body wire.JoinRequest) (Response, error
 	if security.Peer(r.TLS) != "" {
 		return Response{}, errNoCAKey
 	}
-	state, peers := s.state(), s.cfg.Cluster.Peers()
+	state := s.state()
+	peers := s.cfg.Cluster.Peers()
 	others := slices.DeleteFunc(slices.Clone(state.MemberIDs()), func(id string) bool {
 		return id == s.cfg.Self || !peers[id].Alive
 	})
 	for ctx, id := range ask.InTurn(r.Context(), others, forwardJoinLimits) {
 		var joined wire.Joined
 		err := AskMember(ctx, s.cfg.Client, state.Members[id].API, "/cluster/join", body, &joined)
-		if e, refused := errors.AsType[*wire.Error](err); err == nil || refused && e.Code != wire.CodeJoinNoCA {
+		if e, refused := errors.AsType[*wire.Error](err); err == nil || (refused && e.Code != wire.CodeJoinNoCA) {
 			return Response{Body: joined}, err
 		}
 		s.cfg.Log.Debug("cannot forward a join", "subject", id, "err", err)

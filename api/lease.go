@@ -25,7 +25,8 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
 	}
-	if body.When = cmp.Or(body.When, "safe"); body.When != "safe" && body.When != "now" {
+	body.When = cmp.Or(body.When, "safe")
+	if body.When != "safe" && body.When != "now" {
 		return Response{}, badInput(`"safe" waits for the gap after our window, "now" does not`,
 			`"when" must be "safe" or "now", not %q`, body.When)
 	}
@@ -84,7 +85,8 @@ func (s *Server) queueHandoff(
 
 func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response, error) {
 	at, err := time.Parse(time.RFC3339, body.At)
-	now, text := s.cfg.Now().UTC(), at.UTC().Format(time.RFC3339)
+	now := s.cfg.Now().UTC()
+	text := at.UTC().Format(time.RFC3339)
 	switch {
 	case err != nil:
 		return Response{}, badInput("such as "+now.Add(time.Hour).Format(time.RFC3339),
@@ -127,7 +129,8 @@ func (s *Server) postYield(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	v, state := wire.YieldedTo{Index: y.Index, From: y.From, FromAt: format.Slot(y.From)}, s.state()
+	v := wire.YieldedTo{Index: y.Index, From: y.From, FromAt: format.Slot(y.From)}
+	state := s.state()
 	if next, ok := y.From.Next(state.Round.Schedule, state.Cluster.Ours); ok {
 		v.NextAt = format.Slot(next)
 	}

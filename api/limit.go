@@ -83,9 +83,11 @@ func clientAddress(remote string) string {
 }
 
 func (s *Server) checkRate(r *http.Request, client Identity, required wire.Role) error {
-	key, name := client.Actor, client.Actor
+	key := client.Actor
+	name := client.Actor
 	if key == "" {
-		key, name = clientAddress(r.RemoteAddr), "one address"
+		key = clientAddress(r.RemoteAddr)
+		name = "one address"
 	}
 	l := s.limiters.of(key)
 	mutates := r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
@@ -127,7 +129,8 @@ func (s *Server) connState(c net.Conn, state http.ConnState) {
 	if state == http.StateActive || state == http.StateIdle { // these occur with every request
 		return
 	}
-	client, open := clientAddress(c.RemoteAddr().String()), &s.connections
+	client := clientAddress(c.RemoteAddr().String())
+	open := &s.connections
 	open.mu.Lock()
 	defer open.mu.Unlock()
 	switch state {
@@ -147,7 +150,8 @@ func (s *Server) connState(c net.Conn, state http.ConnState) {
 			return
 		}
 		delete(open.clientOf, c)
-		if open.perClient[client]--; open.perClient[client] == 0 {
+		open.perClient[client]--
+		if open.perClient[client] == 0 {
 			delete(open.perClient, client)
 		}
 	}

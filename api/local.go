@@ -9,7 +9,9 @@ import (
 // GetLocal serves a GET of another path on this member, with the client's permissions, and returns the response body.
 func (r *Request) GetLocal(path string) ([]byte, error) {
 	get := r.Clone(r.Context())
-	get.Method, get.URL, get.RequestURI = http.MethodGet, &url.URL{Path: path}, path
+	get.Method = http.MethodGet
+	get.URL = &url.URL{Path: path}
+	get.RequestURI = path
 	get.Header.Del("Accept")
 	get.Header.Del("Accept-Encoding")
 	get.Header.Set(viaHeader, "1.1 "+r.server.cfg.Self) // prevents forwarding to the leader

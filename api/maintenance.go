@@ -42,7 +42,8 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 	}
 	index, err := r.propose(body, c)
 	state := s.state() // a repeated request reports the original end time
-	if until = state.Cluster.MaintenanceUntil; body.Member != "" {
+	until = state.Cluster.MaintenanceUntil
+	if body.Member != "" {
 		until = state.Members[body.Member].Until
 	}
 	set := wire.MaintenanceSet{Index: index, On: *body.On, Member: body.Member, Until: wire.FormatMillis(until)}

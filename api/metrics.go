@@ -50,7 +50,8 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *Request) error {
 func (c *collector) Describe(ch chan<- *prometheus.Desc) { coreMetrics.Describe(ch) }
 
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s, out := c.server, metrics.Writer(ch)
+	s := c.server
+	out := metrics.Writer(ch)
 	v := s.source.quickSnapshot()
 	out.Value(metricBuild, 1, s.cfg.Version)
 	out.Value(metricMember, 1, v.Self, v.State.Cluster.Name)
@@ -89,7 +90,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
-	counts, rules := map[[2]string]uint64{}, map[[2]string]bool{}
+	counts := map[[2]string]uint64{}
+	rules := map[[2]string]bool{}
 	memberCounts := map[[3]string]uint64{}
 	for _, a := range alerts {
 		if a.Member != "" {

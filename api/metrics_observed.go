@@ -16,7 +16,8 @@ type observed func() status.ObservedNode
 func (observed) Describe(chan<- *prometheus.Desc) {}
 
 func (read observed) Collect(ch chan<- prometheus.Metric) {
-	n, out := read(), metrics.Writer(ch)
+	n := read()
+	out := metrics.Writer(ch)
 	out.Flag(metricNodeUp, n.Up)
 	if n.Alerts != nil {
 		collectAlerts(*n.Alerts, out)

@@ -19,7 +19,9 @@ type requestCounters struct {
 }
 
 func newRequestCounters() requestCounters {
-	total, seconds, streams := metricRequests, metricAPISeconds, metricStreams
+	total := metricRequests
+	seconds := metricAPISeconds
+	streams := metricStreams
 	buckets := []float64{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5}
 	return requestCounters{
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{Name: total.Name, Help: total.Help}, total.Labels),
@@ -43,7 +45,7 @@ func (s *Server) countRequests() echo.MiddlewareFunc {
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
 			method := c.Request().Method
-			if method == http.MethodHead || method == http.MethodOptions && isHealthPath(c.Path()) {
+			if method == http.MethodHead || (method == http.MethodOptions && isHealthPath(c.Path())) {
 				method = http.MethodGet
 			}
 			route := method + " " + c.Path()
@@ -54,7 +56,8 @@ func (s *Server) countRequests() echo.MiddlewareFunc {
 				s.requests.streams.Inc()
 				defer s.requests.streams.Dec()
 			}
-			started, serve := time.Now(), next
+			started := time.Now()
+			serve := next
 			if route == noRoute { // Server.admit rate-limits known routes
 				if err := s.checkRate(c.Request(), Identity{}, wire.None); err != nil {
 					serve = func(echo.Context) error { return err }

@@ -78,7 +78,8 @@ func (c *slotCounters) update(v *status.Snapshot) {
 func (c *slotCounters) add(a addedWindow, w fsm.Window, final bool) addedWindow {
 	raise := func(total, part *int, to int) {
 		if to > *part {
-			*total, *part = *total+to-*part, to
+			*total = *total + to - *part
+			*part = to
 		}
 	}
 	a.newest = w

@@ -67,11 +67,15 @@ func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 
 // operations counts finished operations, and reports the progress of the oldest running one of each kind.
 func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
-	running, percent, age, seen := map[string]int{}, map[string]int{}, map[string]float64{}, map[uint64]bool{}
+	running := map[string]int{}
+	percent := map[string]int{}
+	age := map[string]float64{}
+	seen := map[uint64]bool{}
 	for _, o := range v.State.Operations {
 		switch {
 		case o.Outcome == fsm.Running:
-			if running[o.Kind]++; running[o.Kind] == 1 {
+			running[o.Kind]++
+			if running[o.Kind] == 1 {
 				percent[o.Kind] = status.Operation(v.State, o, v.Now.UnixMilli()).Percent
 			}
 			if since := busySince(o); since != 0 {

@@ -121,7 +121,8 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 		}
 		undone := s.undoOnFailure(r.Context(), c)
 		if wait == 0 {
-			resp.Status, resp.Body = http.StatusCreated, name+" command submitted"
+			resp.Status = http.StatusCreated
+			resp.Body = name + " command submitted"
 			return resp, err
 		}
 		if err == nil {

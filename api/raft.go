@@ -21,7 +21,8 @@ func (s *Server) getRaft(r *Request) (Response, error) {
 	default:
 		return Response{}, badInput("such as ?all=true", "all must be true or false, not %q", all)
 	}
-	state, own := s.state(), s.cfg.Cluster.Raft()
+	state := s.state()
+	own := s.cfg.Cluster.Raft()
 	// After a restart, the state may list no members until there is a leader. Raft's peers are known without one.
 	ids := append(state.MemberIDs(), s.cfg.Self)
 	for _, p := range own.Peers {

@@ -157,7 +157,8 @@ func operationPath(id uint64) string { return "/cluster/operations/" + strconv.F
 
 // operationError is the response to a request that waited for an operation that did not succeed.
 func operationError(o fsm.Operation) *wire.Error {
-	id, step := strconv.FormatUint(o.ID, 10), ""
+	id := strconv.FormatUint(o.ID, 10)
+	step := ""
 	if n := len(o.Steps); n > 0 {
 		step = fmt.Sprintf(" at step %q", o.Steps[n-1].Name)
 	}

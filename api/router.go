@@ -23,7 +23,8 @@ import (
 
 func (s *Server) router() http.Handler {
 	e := echo.New()
-	e.HideBanner, e.HidePort = true, true
+	e.HideBanner = true
+	e.HidePort = true
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
 		if errors.Is(err, echo.ErrNotFound) && isHealthPath(c.Request().URL.Path) {
 			err = unknownHealthCheck()
@@ -91,7 +92,8 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 			}
 		}()
 		client, err := s.admit(c.Request(), rt)
-		w, r := c.Response(), &Request{server: s, client: client}
+		w := c.Response()
+		r := &Request{server: s, client: client}
 		r.Request = c.Request().WithContext(cluster.WithActor(c.Request().Context(), client.Actor))
 		r.Pattern = rt.Path // logged instead of the path, which may contain a pasted secret
 		c.SetRequest(r.Request)
@@ -181,7 +183,7 @@ func (rt Route) checkInput(r *Request) error {
 	}
 	// A mutating request may always send {} as its body, so that a caller need not know which routes have fields.
 	body, err := io.ReadAll(r.Body)
-	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !emptyObjectPattern.Match(body)) {
+	if err != nil || (len(body) > 0 && (rt.Method == http.MethodGet || !emptyObjectPattern.Match(body))) {
 		return badInput("send it without a body", "%s %s takes no body", r.Method, rt.Path)
 	}
 	return nil

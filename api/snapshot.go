@@ -53,7 +53,8 @@ func (s *source) snapshot() *status.Snapshot {
 
 // quickSnapshot omits raft's server list, which is read from disk, so that health checks and scrapes never wait.
 func (s *source) quickSnapshot() *status.Snapshot {
-	c, now := s.cfg, s.cfg.Now()
+	c := s.cfg
+	now := s.cfg.Now()
 	raft := c.Cluster.Metrics()
 	v := &status.Snapshot{
 		Self: c.Self, Now: now, Uptime: now.Sub(s.started), Peers: c.Cluster.Peers(),

@@ -29,7 +29,8 @@ func (m *remoteMarks) get(api string, first chain.Slot) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.fetching && api != "" && time.Since(m.fetchedAt) >= remoteMarksTTL {
-		m.fetching, m.fetchedAt = true, time.Now()
+		m.fetching = true
+		m.fetchedAt = time.Now()
 		go m.fetch(api)
 	}
 	if m.first != first {
@@ -48,6 +49,7 @@ func (m *remoteMarks) fetch(api string) {
 	defer m.mu.Unlock()
 	m.fetching = false
 	if err == nil && r.Current != nil && len(r.Current.Slots) == chain.WindowSlots {
-		m.first, m.marks = r.Current.First, r.Current.Slots
+		m.first = r.Current.First
+		m.marks = r.Current.Slots
 	}
 }

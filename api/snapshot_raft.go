@@ -48,5 +48,7 @@ func (c *raftPeerCache) refresh() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.refreshed)
-	c.peers, c.refreshedAt, c.refreshed = peers, time.Now(), nil
+	c.peers = peers
+	c.refreshedAt = time.Now()
+	c.refreshed = nil
 }

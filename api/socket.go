@@ -49,7 +49,7 @@ func withLocalUser(ctx context.Context, c net.Conn) context.Context {
 		return ctx
 	}
 	uid, err := peerUser(u)
-	if err != nil || uid != 0 && int(uid) != os.Geteuid() {
+	if err != nil || (uid != 0 && int(uid) != os.Geteuid()) {
 		c.Close()
 		return ctx
 	}
@@ -64,7 +64,8 @@ func peerUser(c *net.UnixConn) (uid uint32, err error) {
 	var failed error
 	if err := raw.Control(func(fd uintptr) {
 		cred, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
-		if failed = err; err == nil {
+		failed = err
+		if err == nil {
 			uid = cred.Uid
 		}
 	}); err != nil {
