@@ -49,8 +49,11 @@ func (a *Attempt) Report(r wire.WorkReport) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := &a.pending
-	p.Cursor, p.Progress, p.Message = max(p.Cursor, r.Cursor), max(p.Progress, r.Progress), cmp.Or(r.Message, p.Message)
-	p.Items, a.changed = append(p.Items, r.Items...), true
+	p.Cursor = max(p.Cursor, r.Cursor)
+	p.Progress = max(p.Progress, r.Progress)
+	p.Message = cmp.Or(r.Message, p.Message)
+	p.Items = append(p.Items, r.Items...)
+	a.changed = true
 	if len(r.State) > 0 {
 		p.State = slices.Clone(r.State)
 	}
@@ -65,8 +68,10 @@ func (a *Attempt) nextReport() (r wire.WorkReport, hasChanges, more bool) {
 		a.pending.Items = items[maxReportItems:]
 		return wire.WorkReport{Items: items[:maxReportItems]}, true, true
 	}
-	r, hasChanges = a.pending, a.changed
-	a.pending, a.changed = wire.WorkReport{Message: r.Message}, false
+	r = a.pending
+	hasChanges = a.changed
+	a.pending = wire.WorkReport{Message: r.Message}
+	a.changed = false
 	return r, hasChanges, false
 }
 
@@ -82,7 +87,8 @@ type reporter struct {
 // runAttempt calls do and reports its progress. It returns an error if do's result did not reach the cluster.
 func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context.Context, *Attempt) error) error {
 	silence := cmp.Or(time.Duration(work.Silence)*time.Millisecond, defaultSilenceTimeout)
-	a, r := &Attempt{Work: work}, &reporter{client: c, work: work, sent: time.Now(), lostTimeout: silence * 2 / 3}
+	a := &Attempt{Work: work}
+	r := &reporter{client: c, work: work, sent: time.Now(), lostTimeout: silence * 2 / 3}
 
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
@@ -93,7 +99,8 @@ func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context
 	working, cancel := context.WithTimeout(working, time.Duration(work.Timeout)*time.Millisecond)
 	defer cancel()
 
-	returned, failed := make(chan struct{}), make(chan error, 1)
+	returned := make(chan struct{})
+	failed := make(chan error, 1)
 	go func() {
 		err := r.keepAlive(reporting, a, returned)
 		if err != nil {
@@ -148,9 +155,11 @@ func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
 	}
 	switch {
 	case result == nil:
-		last.Final, last.Cursor = true, r.work.To
+		last.Final = true
+		last.Cursor = r.work.To
 	case errors.Is(result, ErrLater):
-		last.Later, last.Message = true, result.Error()
+		last.Later = true
+		last.Message = result.Error()
 	default:
 		last.Error = cmp.Or(result.Error(), "the work failed")
 	}
@@ -167,7 +176,8 @@ func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
 	for first := time.Now(); ; {
 		_, err := r.client.Report(ctx, wire.NewReportRequest(r.work, r.order+1, report))
 		if err == nil {
-			r.order, r.sent = r.order+1, first
+			r.order++
+			r.sent = first
 			return nil
 		}
 		if rejection, ok := errors.AsType[*Error](err); ok && !rejection.transient() {

@@ -84,7 +84,8 @@ func New(cfg Config) (*Client, error) {
 		case cfg.Token != "" && !e.confidential():
 			return nil, fmt.Errorf("%w to %s", ErrCleartext, e.URL)
 		default:
-			e.transport, e.token = remote, cfg.Token
+			e.transport = remote
+			e.token = cfg.Token
 		}
 		c.endpoints = append(c.endpoints, e)
 	}
@@ -101,7 +102,8 @@ func New(cfg Config) (*Client, error) {
 }
 
 func (c *Client) configureTransport(t *http.Transport) *http.Transport {
-	t.DisableKeepAlives, t.IdleConnTimeout = !c.cfg.KeepAlive, time.Minute
+	t.DisableKeepAlives = !c.cfg.KeepAlive
+	t.IdleConnTimeout = time.Minute
 	c.transports = append(c.transports, t)
 	return t
 }
@@ -146,7 +148,9 @@ func (c *Client) move(url string, front bool) {
 	if i < 0 {
 		return
 	}
-	before, moved, after := c.endpoints[:i], c.endpoints[i:i+1], c.endpoints[i+1:]
+	before := c.endpoints[:i]
+	moved := c.endpoints[i : i+1]
+	after := c.endpoints[i+1:]
 	if front {
 		c.endpoints = slices.Concat(moved, before, after)
 	} else {

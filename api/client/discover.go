@@ -22,7 +22,7 @@ type Home struct {
 func (c *Client) Discover(ctx context.Context) error { return c.discover(ctx, c.snapshot()[0]) }
 
 func (c *Client) discover(ctx context.Context, source *endpoint) error {
-	if c.cfg.Direct || source.Local() && c.cfg.Home == nil {
+	if c.cfg.Direct || (source.Local() && c.cfg.Home == nil) {
 		return nil
 	}
 	members, err := c.direct(source).Members(ctx)
@@ -71,7 +71,7 @@ func peersAt(apis map[string]string, template endpoint) []*endpoint {
 	var peers []*endpoint
 	for _, id := range slices.Sorted(maps.Keys(apis)) {
 		parsed, err := parseEndpoint(apis[id], false)
-		if err != nil || parsed.Local() || template.token != "" && !parsed.confidential() {
+		if err != nil || parsed.Local() || (template.token != "" && !parsed.confidential()) {
 			continue
 		}
 		peer := template

@@ -51,7 +51,8 @@ func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Even
 	f := &follower{client: c, after: after, handle: handle}
 	var errs []error // from the current pass over the servers
 	for {
-		e, started := c.snapshot()[0], time.Now()
+		e := c.snapshot()[0]
+		started := time.Now()
 		opened, err := f.stream(ctx, e)
 		final, isFinal := errors.AsType[finalError](err)
 		switch {
@@ -147,7 +148,9 @@ func (f *follower) stream(ctx context.Context, e *endpoint) (opened bool, err er
 			if err := f.dispatch(eventType, id, strings.Join(data, "\n")); err != nil {
 				return true, finalError{err}
 			}
-			id, eventType, data = "", "", nil
+			id = ""
+			eventType = ""
+			data = nil
 		}
 		idle.Reset(streamIdleTimeout)
 	}
@@ -199,7 +202,8 @@ func (f *follower) dispatch(eventType, id, data string) error {
 		if e.ID.Compare(f.after) <= 0 {
 			return nil
 		}
-		f.after, e.History = e.ID, new(wire.Event)
+		f.after = e.ID
+		e.History = new(wire.Event)
 		target = e.History
 	case wire.EventGap:
 		if f.after == (wire.Cursor{}) { // the caller asked for whatever history remains

@@ -84,7 +84,8 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		}
 	}
 	if r.isChange() {
-		r.timeout, r.hedge = changeTimeout, changeHedgeDelay
+		r.timeout = changeTimeout
+		r.hedge = changeHedgeDelay
 		// A direct request gets no key because net/http silently resends a request that has one.
 		if r.key == "" && !c.cfg.Direct {
 			r.key = rand.Text()

@@ -45,7 +45,10 @@ func (r *Response) apiError() *Error {
 	e := &Error{Status: r.Status, Body: r.Body}
 	var body wire.ErrorBody
 	if json.Unmarshal(r.Body, &body) == nil && body.Error != nil && body.Error.Message != "" {
-		e.Code, e.Message, e.Hint, e.Operation = body.Error.Code, body.Error.Message, body.Error.Hint, body.Operation
+		e.Code = body.Error.Code
+		e.Message = body.Error.Message
+		e.Hint = body.Error.Hint
+		e.Operation = body.Operation
 	}
 	return e
 }

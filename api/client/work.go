@@ -84,7 +84,8 @@ func (c *Client) Work(ctx context.Context, w Worker) error {
 }
 
 func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
-	req, key := wire.ClaimRequest{Worker: w.Name, Can: w.Can}, IdempotencyKey(rand.Text())
+	req := wire.ClaimRequest{Worker: w.Name, Can: w.Can}
+	key := IdempotencyKey(rand.Text())
 	var rejectedSince time.Time // when the token was first rejected
 	for {
 		asked := time.Now()
@@ -98,7 +99,8 @@ func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 		case !rejected || rejection.transient():
 			rejectedSince = time.Time{}
 		case rejection.Status == http.StatusUnauthorized:
-			if rejectedSince = cmp.Or(rejectedSince, asked); asked.Sub(rejectedSince) >= tokenGrace {
+			rejectedSince = cmp.Or(rejectedSince, asked)
+			if asked.Sub(rejectedSince) >= tokenGrace {
 				return wire.Work{}, err
 			}
 		case rejection.Status != http.StatusConflict && rejection.Status != http.StatusNotFound: // 404: older version
