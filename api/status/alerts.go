@@ -92,14 +92,16 @@ func (d *Draft) Subject(subject string) *Draft {
 // Since sets when the problem started, in Unix milliseconds. If it is 0 or not set, the alert starts with the first
 // evaluation that raises it.
 func (d *Draft) Since(ms int64) *Draft {
-	d.start, d.estimated = ms, false
+	d.start = ms
+	d.estimated = false
 	return d
 }
 
 // SinceAbout is like Since, for an estimated time. The first estimate is kept, so that the alert's start does not
 // jitter.
 func (d *Draft) SinceAbout(ms int64) *Draft {
-	d.start, d.estimated = ms, true
+	d.start = ms
+	d.estimated = true
 	return d
 }
 
@@ -117,6 +119,7 @@ func (d *Draft) Planned(planned bool) *Draft {
 
 // Severity replaces the type's severity and cancels its grace period.
 func (d *Draft) Severity(severity string) *Draft {
-	d.alert.Severity, d.grace = severity, 0
+	d.alert.Severity = severity
+	d.grace = 0
 	return d
 }

@@ -81,7 +81,8 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 		s.Stored += r.Retained
 		// Only with a verify plan: otherwise, after one manual verification, the next would look overdue forever.
 		if hasVerifyPlan(state, r.Repository, r.Copies) {
-			s.trackedSince, s.VerifiedAt = r.Since, max(s.VerifiedAt, r.Verified)
+			s.trackedSince = r.Since
+			s.VerifiedAt = max(s.VerifiedAt, r.Verified)
 			s.Verified = wire.FormatMillis(s.VerifiedAt)
 		}
 	}
@@ -113,7 +114,8 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	s.Stored += b.Of.Stored
 	switch b.State {
 	case fsm.BackupDone:
-		if s.Good++; s.Good == 1 {
+		s.Good++
+		if s.Good == 1 {
 			s.Newest, s.Last, s.LastAt = b, b.ID, wire.FormatMillis(b.Ended)
 			s.AgeSeconds = max(format.Seconds(b.Ended, now), 0)
 		}

@@ -82,7 +82,10 @@ func (e *Evaluator) Types() (types []AlertType) {
 // NameCluster makes the commands in alerts select this cluster, for hosts that run several clusters. flag is the
 // roundtable option that selects the cluster, with a leading space; nodeAPI is the local nodeos address. Call it before
 // the first evaluation.
-func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag, nodeAPI }
+func (e *Evaluator) NameCluster(flag, nodeAPI string) {
+	e.flag = flag
+	e.nodeAPI = nodeAPI
+}
 
 // SetProofs supplies the proofs of possession of the local finalizer keys, by public key, for the suggested command
 // that registers a key. Call it before the first evaluation.
@@ -142,7 +145,8 @@ func (e *Evaluator) CachedAlerts() []wire.Alert {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if time.Since(e.cachedAt) >= cacheTTL {
-		e.cached, e.cachedAt = e.Alerts(), time.Now()
+		e.cached = e.Alerts()
+		e.cachedAt = time.Now()
 	}
 	return e.cached
 }

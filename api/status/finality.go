@@ -78,7 +78,7 @@ func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 			continue
 		}
 		if best.Policy == nil || r.Head.Slot > best.Head.Slot ||
-			r.Head.Slot == best.Head.Slot && r.Policy.Voted > best.Policy.Voted {
+			(r.Head.Slot == best.Head.Slot && r.Policy.Voted > best.Policy.Voted) {
 			best = r
 		}
 	}

@@ -28,7 +28,8 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 		problem string
 	}
 	record, isMember := s.State.Members[s.Self]
-	m, report := s.Member(s.Self), s.Peers[s.Self].Report
+	m := s.Member(s.Self)
+	report := s.Peers[s.Self].Report
 	holds := s.Held() && s.State.Lease.Holder == s.Self && m.Sealed == ""
 	joined := condition{isMember, "this manager has not joined the cluster yet"}
 	if s.Removed {

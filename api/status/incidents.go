@@ -73,7 +73,8 @@ func (i *incident) extendOverVacancy(released fsm.Event) {
 		return
 	}
 	if d := released.Details(); d.Epoch+1 == i.Details().Epoch {
-		if i.blameFrom = released.At; i.routine {
+		i.blameFrom = released.At
+		if i.routine {
 			i.text = "no member could take over when " + released.Subject + " released the lease" +
 				format.Prefixed(": ", d.Reason)
 		}
@@ -118,17 +119,22 @@ func incidentOf(e fsm.Event, now int64) *incident {
 	}
 	switch e.Kind {
 	case "lease.granted", "lease.transferred":
-		i.blameFrom, i.blameTo = e.At-blameBeforeMs, e.At+blameAfterMs
+		i.blameFrom = e.At - blameBeforeMs
+		i.blameTo = e.At + blameAfterMs
 		switch d := e.Details(); {
 		case d.Cause == fsm.CauseFailover:
-			i.text, i.lostHolder = "failover from "+d.Lost+" to "+e.Subject+format.Prefixed(": ", d.Reason), d.Lost
+			i.text = "failover from " + d.Lost + " to " + e.Subject + format.Prefixed(": ", d.Reason)
+			i.lostHolder = d.Lost
 		case d.Reason != "":
-			i.text, i.routine = e.Subject+" got the lease: "+d.Reason, true
+			i.text = e.Subject + " got the lease: " + d.Reason
+			i.routine = true
 		default:
-			i.text, i.routine = "handoff to "+e.Subject, true
+			i.text = "handoff to " + e.Subject
+			i.routine = true
 		}
 	case fsm.QuorumLost, fsm.ProductionWithheld:
-		i.blameFrom, i.blameTo = e.Since, cmp.Or(e.Until, now)
+		i.blameFrom = e.Since
+		i.blameTo = cmp.Or(e.Until, now)
 	case fsm.MemberLost, fsm.MemberBack, "backup.damaged":
 	case "cluster.recovered":
 		i.text = e.Subject + " recovered the cluster without " + e.Details().Lost
@@ -163,7 +169,8 @@ func mergeMemberOutages(list []*incident) []*incident {
 			if last.lostHolder != "" {
 				last.text += i.Subject + " was "
 			}
-			last.text, last.Until = last.text+i.Text, i.Until
+			last.text += i.Text
+			last.Until = i.Until
 			delete(open, i.Subject)
 			return true
 		}
@@ -188,7 +195,9 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	var series *incident
 	for _, e := range counts {
 		d := e.Details()
-		missed, start, end := latest[d.First], d.First.UnixMilli(), (d.Last + 1).UnixMilli()
+		missed := latest[d.First]
+		start := d.First.UnixMilli()
+		end := (d.Last + 1).UnixMilli()
 		if cause := findCause(list, start, end); cause != nil {
 			share := min(missed, cause.explainedSlots(start, end))
 			cause.missed += share
@@ -202,7 +211,10 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 			series.Since = start
 			list = append(list, series)
 		}
-		series.Index, series.At, series.Since, series.Until = e.Index, e.At, min(series.Since, start), max(series.Until, end)
+		series.Index = e.Index
+		series.At = e.At
+		series.Since = min(series.Since, start)
+		series.Until = max(series.Until, end)
 		series.missed += missed
 		series.windows++
 		series.countedInBulk = series.countedInBulk || e.Kind == "round.filled"
@@ -233,7 +245,7 @@ func findCause(list []*incident, start, end int64) (cause *incident) {
 		case i.explainedSlots(start, end) == 0:
 		case i.Kind == fsm.QuorumLost:
 			return i
-		case cause == nil || cause.routine && !i.routine:
+		case cause == nil || (cause.routine && !i.routine):
 			cause = i
 		}
 	}

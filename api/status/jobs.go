@@ -41,7 +41,9 @@ func jobIncidents(history []fsm.Event) (list []*incident) {
 			text := "job " + e.Subject + " started failing" + format.Prefixed(": ", e.Text)
 			latest[e.Subject] = &incident{Event: e, text: text}
 		case e.Kind == "job.recovered" && last != nil && last.Until == 0:
-			last.text, last.Since, last.Until = last.text+"; it has recovered", last.At, e.At
+			last.text += "; it has recovered"
+			last.Since = last.At
+			last.Until = e.At
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(latest)) {

@@ -22,7 +22,8 @@ func (s *Snapshot) Members() []wire.Member {
 
 // Member combines a member's record with its latest report. It does not check that the member exists.
 func (s *Snapshot) Member(id string) wire.Member {
-	m, p := s.State.Members[id], s.Peers[id]
+	m := s.State.Members[id]
+	p := s.Peers[id]
 	r := p.Report
 	view := wire.Member{
 		ID: id, Role: s.role(m), Leader: id == s.Leader, Suffrage: s.server(id).Suffrage, Nonvoter: m.Nonvoter,
@@ -42,19 +43,23 @@ func (s *Snapshot) Member(id string) wire.Member {
 		view.Lag, view.History = s.Lag(r.Head), historyView(r)
 	}
 	if m.Reader {
-		view.Reader, view.Firehose = &wire.ReaderSummary{State: wire.ReaderUnknown}, m.Firehose
+		view.Reader = &wire.ReaderSummary{State: wire.ReaderUnknown}
+		view.Firehose = m.Firehose
 		if p.Alive && r.Reader != nil {
 			*view.Reader = wire.ReaderSummary(*r.Reader)
 		}
 	}
 	for _, c := range s.Candidates {
 		if c.ID == id {
-			view.Fit, view.Reason = c.Fit, c.Reason
+			view.Fit = c.Fit
+			view.Reason = c.Reason
 		}
 	}
 	// A slow relay still serves, even though it is unfit for operations.
 	if _, stopped := s.State.Working(id); p.Serves() && !stopped {
-		view.Fit, view.Reason, view.Returning = true, "", r.Service == health.Returning
+		view.Fit = true
+		view.Reason = ""
+		view.Returning = r.Service == health.Returning
 	}
 	if h, ok := s.State.Homes[id]; ok {
 		view.Home = &wire.Home{
@@ -62,7 +67,8 @@ func (s *Snapshot) Member(id string) wire.Member {
 			Offers: h.Runs.Offers, Auto: h.Runs.Auto, Refused: h.Refused,
 		}
 		if t := h.Trial; t.Operation != 0 {
-			view.Home.Trial, view.Home.TrialFailed = strconv.FormatUint(t.Operation, 10), t.Failed
+			view.Home.Trial = strconv.FormatUint(t.Operation, 10)
+			view.Home.TrialFailed = t.Failed
 		}
 	}
 	return view
@@ -129,7 +135,7 @@ func (s *Snapshot) excludedStandbys() (ids []string) {
 // an operation in progress on the member.
 func (s *Snapshot) plannedOutage(id string) bool {
 	p := s.Peers[id]
-	if s.State.Members[id].Maintenance || p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace {
+	if s.State.Members[id].Maintenance || (p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace) {
 		return true
 	}
 	if !p.Alive {

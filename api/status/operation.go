@@ -29,7 +29,9 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Deadline = wire.FormatMillis(o.Deadline)
 	}
 	if h := o.Handoff; h != nil {
-		view.From, view.To, view.When = h.From, h.To, h.When
+		view.From = h.From
+		view.To = h.To
+		view.When = h.When
 	}
 	if o.Roll != nil {
 		addRoll(&view, o.Roll)
@@ -43,11 +45,20 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		}
 	}
 	if t := o.Task; t != nil {
-		view.Repository, view.Copies, view.Backup, view.Member = t.Repository, t.Copies, t.Backup, t.Member
-		view.Plan, view.Trial, view.Unknown, view.Auto, view.Avoid = t.Plan, t.Trial, t.Unknown, t.Auto, t.Avoid
+		view.Repository = t.Repository
+		view.Copies = t.Copies
+		view.Backup = t.Backup
+		view.Member = t.Member
+		view.Plan = t.Plan
+		view.Trial = t.Trial
+		view.Unknown = t.Unknown
+		view.Auto = t.Auto
+		view.Avoid = t.Avoid
 		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
 		if t.Given {
-			view.Backup, view.Copies = "", fsm.CopiesSnapshot // the id is not in the catalog
+			// the id is not in the catalog
+			view.Backup = ""
+			view.Copies = fsm.CopiesSnapshot
 		}
 	}
 	return view
@@ -58,7 +69,8 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
 	if wait := operations.ProofWait(state, o, peers, now); wait != "" {
-		view.Message, view.Reason = wait+rollText(o), wait
+		view.Message = wait + rollText(o)
+		view.Reason = wait
 	}
 	return view
 }
@@ -74,13 +86,21 @@ func crashText(r *fsm.Roll) string {
 
 func addRoll(view *wire.Operation, r *fsm.Roll) {
 	view.Members, view.Limit, view.TakeOver = r.Members, (time.Duration(r.Limit) * time.Millisecond).String(), r.TakeOver
-	view.Done, view.Undone, view.Fault, view.Canceling = r.Done, r.Undone, r.Fault, r.Cancel
+	view.Done = r.Done
+	view.Undone = r.Undone
+	view.Fault = r.Fault
+	view.Canceling = r.Cancel
 	u := r.Upgrade
 	if u == nil {
 		return
 	}
-	view.Tag, view.SHA256, view.AtBlock, view.Feature = u.Tag, u.SHA256, u.AtBlock, u.Feature
-	view.HardFork, view.Snapshot, view.Undo = u.HardFork, u.Snapshot, wire.UndoMember
+	view.Tag = u.Tag
+	view.SHA256 = u.SHA256
+	view.AtBlock = u.AtBlock
+	view.Feature = u.Feature
+	view.HardFork = u.HardFork
+	view.Snapshot = u.Snapshot
+	view.Undo = wire.UndoMember
 	if u.UndoAll {
 		view.Undo = wire.UndoAll
 	}

@@ -25,7 +25,8 @@ func message(state *fsm.State, o fsm.Operation) string {
 }
 
 func stepText(state *fsm.State, o fsm.Operation) string {
-	step, awaited := o.Current(), waitsFor(state, o)
+	step := o.Current()
+	awaited := waitsFor(state, o)
 	if len(step.Parts) == 0 {
 		if h, ok := childHandoff(state, o); ok {
 			return fmt.Sprintf("%s: from %s to %s, %s", step.Name, h.Handoff.From, h.Handoff.To, h.Current().Name)

@@ -51,7 +51,8 @@ func taskPercent(o fsm.Operation) (sum int) {
 // handoffs and waiting have none.
 func rollPercent(o fsm.Operation) int {
 	r := o.Roll
-	units, sum := len(r.Members), 100*(len(r.Done)+len(r.Undone))
+	units := len(r.Members)
+	sum := 100 * (len(r.Done) + len(r.Undone))
 	if r.Upgrade != nil {
 		units, sum = units+1, sum+stagingPercent(o)
 	}
@@ -73,7 +74,8 @@ func stagingPercent(o fsm.Operation) int {
 	case i+1 < len(o.Steps):
 		return 100
 	}
-	sum, parts := 0, o.Steps[i].Parts
+	sum := 0
+	parts := o.Steps[i].Parts
 	for _, p := range parts {
 		sum += partPercent(p)
 	}

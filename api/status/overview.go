@@ -7,7 +7,8 @@ import (
 
 // Overview returns the status of the whole cluster in s, with its alerts.
 func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
-	c, now := s.State.Cluster, s.Now.UnixMilli()
+	c := s.State.Cluster
+	now := s.Now.UnixMilli()
 	o := wire.Overview{
 		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...),
 		Maintenance: c.Maintenance, Until: wire.FormatMillis(c.MaintenanceUntil),

@@ -28,7 +28,8 @@ func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 		view.Missed = wire.CatchUp
 	}
 	if !p.Disabled {
-		view.Due, view.DueBlock = wire.FormatMillis(p.Due), p.DueBlock
+		view.Due = wire.FormatMillis(p.Due)
+		view.DueBlock = p.DueBlock
 	}
 	return view
 }

@@ -47,7 +47,8 @@ func (s *Snapshot) Reserve() wire.Reserve {
 	r := p.Report.Reserve
 	reason := s.reserveReason(l.Holder, r.Cause)
 	if r.Ms > limit {
-		reason, limit = "no failover is possible without a spare voter", r.Ms
+		reason = "no failover is possible without a spare voter"
+		limit = r.Ms
 	} else if r.Ms == limit {
 		reason += "; this is the limit, lease.slots"
 	}

@@ -43,13 +43,17 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 		r.Producers = append(r.Producers, s.producer(name))
 	}
 	for _, w := range slices.Backward(s.windows()) {
-		r.Due, r.Signed, r.Missed = r.Due+w.Due, r.Signed+w.Signed, r.Missed+w.Missed
-		if r.Windows = append(r.Windows, s.finishedWindow(w)); len(r.Windows) == maxWindows {
+		r.Due += w.Due
+		r.Signed += w.Signed
+		r.Missed += w.Missed
+		r.Windows = append(r.Windows, s.finishedWindow(w))
+		if len(r.Windows) == maxWindows {
 			break
 		}
 	}
 	s.markUnconfirmed(&r)
-	if r.Now, r.Next = Turns(schedule, s.State.Cluster.Ours, s.Now); r.Now != nil {
+	r.Now, r.Next = Turns(schedule, s.State.Cluster.Ours, s.Now)
+	if r.Now != nil {
 		r.Now.Producer = s.windowOwner(first)
 		r.Now.Ours = s.State.Cluster.Ours(r.Now.Producer)
 	}

@@ -71,7 +71,9 @@ func (s *Snapshot) hours() []fsm.Hour {
 func (s *Snapshot) total(hours []fsm.Hour, period time.Duration) (t wire.Total) {
 	for _, h := range hours {
 		if s.age(h.At) < period {
-			t.Due, t.Signed, t.Missed = t.Due+h.Due, t.Signed+h.Signed, t.Missed+h.Missed
+			t.Due += h.Due
+			t.Signed += h.Signed
+			t.Missed += h.Missed
 		}
 	}
 	return t

@@ -95,7 +95,8 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 		}
 		key, problem := alertKey{code: e.Kind, subject: e.Subject}, problemOf(e)
 		if _, isMember := s.State.Members[e.Subject]; isMember {
-			key.member, key.subject = e.Subject, ""
+			key.member = e.Subject
+			key.subject = ""
 			if problem != nil {
 				key.subject = problem.subject
 			}
@@ -104,7 +105,8 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 			continue
 		}
 		present, known := s.alarmCausePresent(e, problem, heads[e.Subject])
-		if applies[key] = known && present || !known && s.age(e.At) < recentPeriod; !applies[key] {
+		applies[key] = (known && present) || (!known && s.age(e.At) < recentPeriod)
+		if !applies[key] {
 			continue
 		}
 		d := alerts.Add(e.Kind, "%s at %s", strings.ToUpper(name), timeText(e.At)).
@@ -122,7 +124,8 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 				continue
 			}
 			d := alerts.Add(p.code, "member %s %s", id, p.text).Member(id).Subject(p.subject).Hint("%s", p.hint)
-			if d.onHost = true; p.hint == "" {
+			d.onHost = true
+			if p.hint == "" {
 				d.Detail(": see its log")
 			}
 		}
@@ -156,7 +159,7 @@ func (s *Snapshot) alarmCausePresent(e fsm.Event, problem *configProblem, headAt
 		return false, true // each manager raises this alarm anew if its own bootstrap fails
 	case e.Details().Cause == fsm.CauseNodeNotStarted:
 		ranSince := headAt > e.At
-		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started
+		return !ranSince, ranSince || (r.Node != "running" && e.At >= m.Started)
 	}
 	return false, false
 }

@@ -18,7 +18,7 @@ func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
 		p := s.State.Plans[id]
 		o, known := s.State.Operation(p.Operation)
-		if p.Disabled || p.Count+p.Skipped == 0 || known && o.Outcome == fsm.Running {
+		if p.Disabled || p.Count+p.Skipped == 0 || (known && o.Outcome == fsm.Running) {
 			continue
 		}
 		switch p.Name {

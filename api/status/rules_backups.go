@@ -43,7 +43,8 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 			continue
 		}
 		reported = append(reported, b.failedOperation)
-		noun, lastGood := "data backup", "there is no good backup"
+		noun := "data backup"
+		lastGood := "there is no good backup"
 		if b.Kind == fsm.CopiesSnapshot {
 			noun = "chain snapshot"
 		}

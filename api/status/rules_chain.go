@@ -33,7 +33,8 @@ func (s *Snapshot) chainIsolation() (latest health.Isolation, lost bool) {
 func (s *Snapshot) outsideAPIResults() (merged health.Outside) {
 	for _, p := range s.Peers {
 		if o := p.Report.Outside; p.Alive {
-			merged.Running, merged.Halted = merged.Running || o.Running, merged.Halted || o.Halted
+			merged.Running = merged.Running || o.Running
+			merged.Halted = merged.Halted || o.Halted
 			merged.Confirmed = max(merged.Confirmed, o.Confirmed)
 		}
 	}
@@ -54,10 +55,13 @@ func (s *Snapshot) checkChain(alerts *Alerts) {
 // isolationCause returns the likely reason why the other producers' blocks are missing.
 func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	const advice = "check the relays, the firewall and p2p-peer-address"
-	nodes, mostPeers, healthy := 0, 0, false
+	nodes := 0
+	mostPeers := 0
+	healthy := false
 	for id := range s.State.Members {
 		if s.nodeRunning(id) {
-			nodes, mostPeers = nodes+1, max(mostPeers, s.Peers[id].Report.Peers)
+			nodes++
+			mostPeers = max(mostPeers, s.Peers[id].Report.Peers)
 			healthy = healthy || s.Peers[id].Report.Fit
 		}
 	}

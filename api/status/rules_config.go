@@ -18,7 +18,8 @@ const (
 )
 
 func (s *Snapshot) checkCertificate(alerts *Alerts) {
-	ends, problem := s.CertificateEnds, s.CertificateProblem
+	ends := s.CertificateEnds
+	problem := s.CertificateProblem
 	add := func(state string) *Draft {
 		return alerts.Add(wire.AlertCertificateEnds, "the certificate of member %s%s", s.Self, state).Member(s.Self).Shared()
 	}

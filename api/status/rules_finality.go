@@ -122,12 +122,14 @@ func (s *Snapshot) finality() (merged health.Finality) {
 			f.Trouble = f.Problem
 		}
 		if first {
-			merged, first = f, false
+			merged = f
+			first = false
 		}
 		merged.Stands = min(merged.Stands, f.Stands)
 		merged.Trouble = cmp.Or(f.Trouble, merged.Trouble)
 		if f.Key != "" {
-			merged.Silent, merged.Key = min(merged.Silent, f.Silent), f.Key
+			merged.Silent = min(merged.Silent, f.Silent)
+			merged.Key = f.Key
 		}
 	}
 	return merged

@@ -46,7 +46,8 @@ func historyView(r health.Report) *wire.NodeHistory {
 	}
 	view := &wire.NodeHistory{Keeps: h.Kinds.Names(), Loss: h.Loss()}
 	if !h.Fit.Empty() {
-		view.FitsFrom, view.FitsTo = max(h.Fit.From, 1), h.Fit.To
+		view.FitsFrom = max(h.Fit.From, 1)
+		view.FitsTo = h.Fit.To
 	}
 	return view
 }

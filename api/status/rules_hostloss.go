@@ -22,7 +22,7 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	if s.Standing() != "" {
 		return nil
 	}
-	if _, lost := s.chainIsolation(); lost || !s.Held() && len(s.Serving()) == 0 ||
+	if _, lost := s.chainIsolation(); lost || (!s.Held() && len(s.Serving()) == 0) ||
 		s.stateIsStale() || s.receivesNoGossip(s.Self) {
 		return nil
 	}
@@ -72,7 +72,8 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 		var detail string
 		for _, loss := range losses {
 			if risk := hostloss.Warning(loss.Risks, need); risk != "" {
-				hosts, detail = append(hosts, loss.Member), cmp.Or(detail, "without "+loss.Member+", "+risk)
+				hosts = append(hosts, loss.Member)
+				detail = cmp.Or(detail, "without "+loss.Member+", "+risk)
 			}
 		}
 		specific := func(d *Draft) bool { return slices.Contains(specificAlerts[need], d.alert.Code) }
@@ -87,7 +88,7 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 func (s *Snapshot) onlyPlannedOutages() bool {
 	unavailable := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		p := s.Peers[id]
-		return !s.State.Members[id].HasNode() || p.Alive && p.Report.Fit && p.Report.Unserved == ""
+		return !s.State.Members[id].HasNode() || (p.Alive && p.Report.Fit && p.Report.Unserved == "")
 	})
 	return len(unavailable) > 0 && !slices.ContainsFunc(unavailable, func(id string) bool { return !s.plannedOutage(id) })
 }

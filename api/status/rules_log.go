@@ -25,7 +25,8 @@ func (s *Snapshot) stateIsStale() bool { return s.quorumLost() || s.logProblem(s
 
 // stateFromPreviousRun reports whether the state is still the one that this manager loaded from disk.
 func (s *Snapshot) stateFromPreviousRun() bool {
-	recorded, own := s.State.Members[s.Self].Incarnation, s.Peers[s.Self].Report.Incarnation
+	recorded := s.State.Members[s.Self].Incarnation
+	own := s.Peers[s.Self].Report.Incarnation
 	return recorded != "" && recorded != own
 }
 

@@ -70,7 +70,7 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 			standsByAtFork := s.awaitsFork(m.ID) && !slices.Contains(s.excludedStandbys(), m.ID)
 			fitStandby = fitStandby || m.Fit || standsByAtFork
 			plannedStandbyOutage = plannedStandbyOutage || planned
-			brokenStandby = brokenStandby || !planned && !m.NoFailover
+			brokenStandby = brokenStandby || (!planned && !m.NoFailover)
 		}
 	}
 	if len(members) > 1 && !fitStandby && s.Held() {
@@ -83,7 +83,9 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 
 // checkQuorumMargin reports a cluster with no voter to spare. A voter counts only while its log advances.
 func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
-	voters, working, state := 0, 0, "are alive"
+	voters := 0
+	working := 0
+	state := "are alive"
 	if slices.ContainsFunc(down, s.runsUnheard) {
 		state = "are heard here"
 	}
@@ -95,7 +97,8 @@ func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down
 		voters++
 		switch {
 		case s.logProblem(m.ID) != "":
-			state, planned = "are alive and keeping up with the raft log", false
+			state = "are alive and keeping up with the raft log"
+			planned = false
 		case !slices.Contains(down, m.ID):
 			working++
 		case s.runsUnheard(m.ID):
@@ -181,7 +184,7 @@ func crashedWithNewBinary(s health.Stability) bool {
 // at that block, and the backup must be newer so that peers can supply the remaining blocks.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
-		fresh := after == 0 || b.Of.Head > after && s.age(b.Created) < peerlogs.Kept
+		fresh := after == 0 || (b.Of.Head > after && s.age(b.Created) < peerlogs.Kept)
 		if b.State == fsm.BackupDone && fresh && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
 			return "roundtable backup restore latest --member %s --wait"
 		}
@@ -191,7 +194,8 @@ func (s *Snapshot) restoreCommand(after uint32) string {
 
 // allNodesOn reports whether a majority of the nodes are running, and all running nodes report this chain id prefix.
 func (s *Snapshot) allNodesOn(chainPrefix string) bool {
-	nodes, agree := 0, 0
+	nodes := 0
+	agree := 0
 	for id, m := range s.State.Members {
 		if m.HasNode() {
 			nodes++
@@ -207,9 +211,11 @@ func (s *Snapshot) allNodesOn(chainPrefix string) bool {
 }
 
 func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
-	state, advice := "is not alive", ""
+	state := "is not alive"
+	advice := ""
 	if s.runsUnheard(m.ID) {
-		state, advice = "runs, but its reports do not arrive here", unheardAdvice
+		state = "runs, but its reports do not arrive here"
+		advice = unheardAdvice
 	}
 	d := alerts.Add(wire.AlertMemberDown, "member %s %s", m.ID, state).Member(m.ID)
 	if m.SeenSeconds < 0 {

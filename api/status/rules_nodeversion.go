@@ -28,11 +28,14 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	unfinished := last.ID != 0 && last.Outcome != fsm.Done
 	var tags, versions, list []string
 	for _, id := range s.State.MemberIDs() {
-		tag, version := s.State.Homes[id].Runs.Tag, s.State.Members[id].Node
+		tag := s.State.Homes[id].Runs.Tag
+		version := s.State.Members[id].Node
 		if tag == "" || version == "" || !s.State.Members[id].HasNode() {
 			continue
 		}
-		tags, versions, list = append(tags, tag), append(versions, version), append(list, id+" "+version)
+		tags = append(tags, tag)
+		versions = append(versions, version)
+		list = append(list, id+" "+version)
 		if tag != version && tag != configuredTag {
 			list[len(list)-1] += " (" + tag + ")"
 		}
@@ -95,7 +98,9 @@ func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
 		failedTrial := h.Trial.Failed && h.Trial.Operation == o.ID
 		if previous != "" && (tag == "" || tag == previous) && (shouldRollBack(s, o) || failedTrial) {
-			tag, members, upgrade = previous, append(members, id), max(upgrade, o.ID)
+			tag = previous
+			members = append(members, id)
+			upgrade = max(upgrade, o.ID)
 		}
 	}
 	if tag == "" {
@@ -113,7 +118,7 @@ func shouldRollBack(s *fsm.State, o fsm.Operation) bool {
 	// Any attempted rollback counts as a failure of the version, unless the leader merely gave up on the member.
 	rolledBack := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepUndo }) &&
 		!o.ChangeFailedBy(fsm.CauseGivenUp)
-	return o.Crashed() || rolledBack || failed(o) && o.Roll.Upgrade.UndoAll
+	return o.Crashed() || rolledBack || (failed(o) && o.Roll.Upgrade.UndoAll)
 }
 
 func hasDifferentValues(list []string) bool {

@@ -121,7 +121,8 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	if id, _ := s.historyConflict(); s.stateIsStale() && id == "" {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
-	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary), s.State.Lease
+	d := alerts.Add(wire.AlertNoHolder, "%s", summary)
+	l := s.State.Lease
 	if _, state, advise := s.fullestState(); state.Exhausted && !s.hasFitStandby() && !s.Leaderless() {
 		s.explainUnfit(d.Detail(": nodeos' state database is full").Since((l.Last + 1).UnixMilli()))
 		advise(d)
@@ -144,7 +145,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	case l.Fenced(): // after a recovery there is no previous holder to name
 	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
 		d.Detail("; %s released the lease at %s", l.Holder, timeText(end)).
-			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby() || s.acceptedDowntime())
+			Since(end).Planned((s.slot() < l.Last+regrantSlots && s.hasFitStandby()) || s.acceptedDowntime())
 	default:
 		d.Detail("; the lease of %s ended at %s", l.Holder, timeText(end)).Since(end)
 	}

@@ -20,9 +20,11 @@ const transferElections = 2
 // explain.
 func (s *Snapshot) leaderFlapping() bool {
 	const window = time.Minute + 5*time.Second // 5 s extra, as an election lags the event that causes it
-	limit, extraPerTransfer := flappingElections, 0
+	limit := flappingElections
+	extraPerTransfer := 0
 	if !s.State.FixedLease() {
-		limit, extraPerTransfer = limit+transferElections, 1
+		limit += transferElections
+		extraPerTransfer = 1
 	}
 	for _, e := range slices.Backward(s.State.History) {
 		switch {
@@ -77,7 +79,8 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 func (s *Snapshot) farthestVoter() (id string, rtt time.Duration) {
 	for _, voter := range s.voters() {
 		if r := s.Peers[voter].RTT; voter != s.Self && r > rtt {
-			id, rtt = voter, r
+			id = voter
+			rtt = r
 		}
 	}
 	return id, rtt

@@ -13,7 +13,8 @@ import (
 // checkMembersMatch reports members that would produce differently after a failover: for different accounts, or with
 // different transactions.
 func (s *Snapshot) checkMembersMatch(alerts *Alerts) {
-	holder, want := s.State.Lease.Holder, slices.Sorted(slices.Values(s.State.Cluster.Producers))
+	holder := s.State.Lease.Holder
+	want := slices.Sorted(slices.Values(s.State.Cluster.Producers))
 	rolling := slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {
 		return o.Rolling() && !opstep.Of(o.Current().Name).Waits
 	})

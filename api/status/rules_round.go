@@ -56,7 +56,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 	var first, last int64                  // start times of the first and last windows with misses
 	series := map[string]slotloss.Series{} // by producer
 	history := func() []*incident { return known.of(s.State.History) }
-	urgent, ongoing := false, false
+	urgent := false
+	ongoing := false
 	signedElsewhere := s.signedWithoutQuorum()
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()
@@ -65,24 +66,29 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		}
 		due += w.Due
 		nobodySigns := !s.Held() && s.State.Yielded == nil && !signedElsewhere
-		ongoing = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
-		if series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed); w.Missed == 0 {
+		ongoing = nobodySigns || (w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First)
+		series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed)
+		if w.Missed == 0 {
 			continue
 		}
-		first, last, missed = cmp.Or(first, at), at, missed+w.Missed
+		first = cmp.Or(first, at)
+		last = at
+		missed += w.Missed
 		if s.age(at) < burstPeriod {
 			burst += w.Missed
 		}
 		ownFault := s.failedDuring(w, history())
-		urgent = urgent || s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary())
+		urgent = urgent || (s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary()))
 		if start, end := slotloss.AtEdges(s.slotsForEdgeCheck(w)); !ownFault {
-			atStart, atEnd = atStart+start, atEnd+end
+			atStart += start
+			atEnd += end
 		}
 	}
 	if missed == 0 {
 		return
 	}
-	cause, detail := "all at a change of producers", ""
+	cause := "all at a change of producers"
+	detail := ""
 	if atStart+atEnd < missed {
 		cause, detail = s.explainMisses(history(), missed, first, last)
 	}
@@ -126,12 +132,13 @@ func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 	}
 	start := w.First.UnixMilli()
 	cause := findCause(history, start, (w.First + chain.WindowSlots).UnixMilli())
-	return cause != nil && !cause.routine || s.refusalDuring(start) != nil
+	return (cause != nil && !cause.routine) || s.refusalDuring(start) != nil
 }
 
 // refusalDuring returns the latest gate refusal if it can explain misses in the window that begins at start, or nil.
 func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
-	from, until := start-blameAfterMs, start+chain.WindowSlots*chain.SlotMillis+blameAfterMs
+	from := start - blameAfterMs
+	until := start + chain.WindowSlots*chain.SlotMillis + blameAfterMs
 	r := s.lastRefusal()
 	if r == nil || r.At < wire.FormatMillis(from) || r.At > wire.FormatMillis(until) ||
 		r.Reason == refusalNoLease || r.Reason == refusalClosed {
@@ -166,7 +173,8 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 func (s *Snapshot) costliestIncident(history []*incident, first int64) incident {
 	unstored := map[*incident]int{}
 	for _, w := range s.localWindows() {
-		start, end := w.First.UnixMilli(), (w.First + chain.WindowSlots).UnixMilli()
+		start := w.First.UnixMilli()
+		end := (w.First + chain.WindowSlots).UnixMilli()
 		if cause := findCause(history, start, end); cause != nil {
 			unstored[cause] += min(w.Missed, cause.explainedSlots(start, end))
 		}

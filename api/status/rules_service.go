@@ -59,7 +59,8 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	var newest chain.Slot
 	for _, id := range all {
 		if r := s.Peers[id].Report; r.Head.Slot != 0 && s.hasOldHead(r) && !s.plannedOutage(id) {
-			old, newest = append(old, id), max(newest, r.Head.Slot)
+			old = append(old, id)
+			newest = max(newest, r.Head.Slot)
 		}
 	}
 	if len(old) == 0 {

@@ -47,7 +47,8 @@ func (s *Snapshot) checkFences(alerts *Alerts) {
 // applied. A member that cannot sign for the active schedule is unfit, which has its own alert.
 func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
 	const imminent = health.StagePending | health.StageProposed
-	signers, keys := s.signers(), s.reportedKeys()
+	signers := s.signers()
+	keys := s.reportedKeys()
 	covered := slices.ContainsFunc(signers, func(id string) bool { // a member that reports no keys may have them
 		return s.Peers[id].Alive && s.signingReport(id).Unmet&imminent == 0
 	})

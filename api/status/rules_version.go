@@ -45,7 +45,8 @@ func (s *Snapshot) ClusterVersion() wire.ClusterVersion {
 		v.Unavailable = append(v.Unavailable, featuresByVersion[version]...)
 	}
 	for _, id := range s.State.MemberIDs() {
-		m, p := s.State.Members[id], s.Peers[id]
+		m := s.State.Members[id]
+		p := s.Peers[id]
 		program := wire.MemberProgram{ID: id, Version: m.Version}
 		switch {
 		case !p.Alive:
@@ -53,7 +54,8 @@ func (s *Snapshot) ClusterVersion() wire.ClusterVersion {
 		case p.Report.Incarnation != m.Incarnation:
 			program.Obstacle = "is starting"
 		default:
-			if program.EntryVersion = s.entryVersion(id); program.EntryVersion < v.Newest {
+			program.EntryVersion = s.entryVersion(id)
+			if program.EntryVersion < v.Newest {
 				program.Obstacle = "runs an older version"
 			}
 		}
@@ -82,7 +84,8 @@ func (s *Snapshot) finalized() bool { return s.State.VersionInUse() >= fsm.Entry
 // entryVersion returns the highest entry version that a member's binary supports. Until an upgrade is finalized, the
 // member's record has a lower version.
 func (s *Snapshot) entryVersion(id string) uint32 {
-	m, r := s.State.Members[id], s.Peers[id].Report
+	m := s.State.Members[id]
+	r := s.Peers[id].Report
 	if r.Incarnation != m.Incarnation {
 		return m.EntryVersion
 	}

@@ -85,8 +85,9 @@ func (s *Snapshot) fullestState() (member string, fullest health.Room, advise fu
 			if r.Dir != "" || !s.Peers[id].Alive {
 				continue
 			}
-			if member == "" || r.Tight && !fullest.Tight || r.Left < fullest.Left {
-				fullest, member = r, id
+			if member == "" || (r.Tight && !fullest.Tight) || r.Left < fullest.Left {
+				fullest = r
+				member = id
 			}
 			if r.Limit != 0 && (limit == 0 || r.Limit < limit) {
 				limit = r.Limit

@@ -53,7 +53,8 @@ func (s *Snapshot) reportedKeys() (keys []health.SigningKey) {
 		for _, k := range s.signingReport(id).Keys {
 			i := indexOfKey(keys, k.ID)
 			if i < 0 {
-				i, keys = len(keys), append(keys, health.SigningKey{ID: k.ID})
+				i = len(keys)
+				keys = append(keys, health.SigningKey{ID: k.ID})
 			}
 			keys[i].Public, keys[i].Wanted = cmp.Or(keys[i].Public, k.Public), keys[i].Wanted|k.Wanted
 		}

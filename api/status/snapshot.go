@@ -94,7 +94,8 @@ func (s *Snapshot) voters() (ids []string) {
 
 // quorumAlive reports whether the local member can see a majority of the voters.
 func (s *Snapshot) quorumAlive() bool {
-	voters, alive := s.voters(), 0
+	voters := s.voters()
+	alive := 0
 	for _, id := range voters {
 		if id == s.Self || s.Peers[id].Alive {
 			alive++

@@ -47,7 +47,9 @@ func (t *timeline) add(e fsm.Event, entry wire.TimelineEntry) {
 			members = append(members, id)
 		}
 	}
-	entry.At, entry.Actor, entry.Members = wire.FormatMillis(cmp.Or(e.Since, e.At)), e.Actor, members
+	entry.At = wire.FormatMillis(cmp.Or(e.Since, e.At))
+	entry.Actor = e.Actor
+	entry.Members = members
 	t.entries = append(t.entries, entry)
 }
 
@@ -98,7 +100,8 @@ func (t *timeline) plannedChange(e fsm.Event) string {
 // events for other settings.
 func (t *timeline) maintenanceChange(scope string, on bool) string {
 	was := t.inMaintenance[scope]
-	switch t.inMaintenance[scope] = on; {
+	t.inMaintenance[scope] = on
+	switch {
 	case on == was:
 		return ""
 	case on:

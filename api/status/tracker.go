@@ -112,7 +112,7 @@ func (t *Tracker) track(d *Draft, now int64) int64 {
 	}
 	key := keyOf(d.alert)
 	span, known := t.active[key]
-	if !known || start != 0 && !d.estimated {
+	if !known || (start != 0 && !d.estimated) {
 		span.start = cmp.Or(start, now)
 	}
 	span.last = now
