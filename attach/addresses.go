@@ -120,7 +120,8 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, listen string) (err error)
 	if host == "localhost" { // nodeos refuses that name in a request's Host header
 		host = "127.0.0.1"
 	}
-	address, n := net.JoinHostPort(host, port), &p.Node
+	address := net.JoinHostPort(host, port)
+	n := &p.Node
 	addsAPIs := slices.ContainsFunc(managerPlugins, func(plugin string) bool { return !n.Has(plugin) })
 	hasSocket := n.Get("unix-socket-path") != ""
 	switch {
@@ -130,7 +131,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, listen string) (err error)
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && (!addsAPIs && !p.NoProducer || !p.hasHTTP()): // assume that a relay's port has clients
+	case isLoopback(host) && ((!addsAPIs && !p.NoProducer) || !p.hasHTTP()): // assume that a relay's port has clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))
@@ -178,7 +179,7 @@ func publishedAddress(ctr *container, port, fallbackHost, fallbackPort string) (
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 func isLocalAddress(address string) bool {

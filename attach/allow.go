@@ -118,7 +118,8 @@ func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	uid, gid := ownerOf(home)
 	existing, err := os.Stat(dir)
 	if err == nil && existing.IsDir() {
-		if owner, _ = ownerOf(existing); owner == uid {
+		owner, _ = ownerOf(existing)
+		if owner == uid {
 			return owner, nil
 		}
 	}

@@ -201,7 +201,8 @@ func (m *move) checkAccounts(_ context.Context, now *survey) error {
 
 func (m *move) checkOldAccounts(now *survey) error {
 	file := m.r.oldConfigPath()
-	own, cluster := now.setup.accounts, now.state.Ours
+	own := now.setup.accounts
+	cluster := now.state.Ours
 	if len(own) == 0 {
 		return &Problem{"the old node has no producer-name", "put it into " + file + ", even if a command line has it"}
 	}

@@ -210,7 +210,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 	if err := m.checkCanLeave(state); err != nil {
 		return err
 	}
-	if state.holder() == r.Member || state.Lease == nil && state.Members > 1 && m.oldSigns {
+	if state.holder() == r.Member || (state.Lease == nil && state.Members > 1 && m.oldSigns) {
 		m.Say("another member takes over production")
 		if err := m.pollUntil(ctx, startTimeout, "another member", func(ctx context.Context) (string, error) {
 			return "", m.Cluster.HandOver(ctx)

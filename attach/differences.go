@@ -20,11 +20,13 @@ var uncomparedOptions = []string{
 // differences describes how the old node's configuration differs from the running one, one option a line. It shows no
 // value that may be secret.
 func differences(old oldSetup, running []options.Setting) (lines []string) {
-	before, now := comparedValues(old.settings), comparedValues(running)
+	before := comparedValues(old.settings)
+	now := comparedValues(running)
 	names := slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(now)))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		onlyOld, onlyRunning := without(before[name], now[name]), without(now[name], before[name])
+		onlyOld := without(before[name], now[name])
+		onlyRunning := without(now[name], before[name])
 		if old.line.mentions(name) { // its start line may set these very values
 			onlyRunning = slices.DeleteFunc(onlyRunning, func(value string) bool {
 				return value == "true" || strings.Contains(old.line.text(), value)

@@ -26,8 +26,10 @@ func (e Endpoint) dial() (*node.Client, error) {
 
 // observe collects the evidence on whether the old node is producing. It does not look at keys.
 func (p *Plan) observe(ctx context.Context, s *System) {
-	n, e := &p.Node, &p.evidence
-	e.accounts, e.edited = n.All("producer-name"), n.Edited
+	n := &p.Node
+	e := &p.evidence
+	e.accounts = n.All("producer-name")
+	e.edited = n.Edited
 	e.startsPaused = len(n.All("pause-on-startup")) > 0 && parseSwitch(n.Get("pause-on-startup"), true)
 	e.paused, e.unknownReason = p.queryPaused(ctx)
 	round, err := p.queryChain(ctx, s)
@@ -64,7 +66,8 @@ func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 // queryChain reads the schedules and the last block produced by the node's accounts, and returns the round duration.
 func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, err error) {
 	const window, usualProducers = chain.WindowSlots * chain.SlotMillis * time.Millisecond, 21
-	e, round := &p.evidence, usualProducers*window
+	e := &p.evidence
+	round = usualProducers * window
 	unreachable := func(err error) error {
 		return fmt.Errorf("its chain API does not answer at %s (%w)", p.api.chain.Address, err)
 	}
@@ -96,7 +99,8 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 		return round, nil
 	}
 	block, signed := lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window))
-	if e.signed = signed; signed == yes {
+	e.signed = signed
+	if signed == yes {
 		e.signedHere = producedLocally(p.log(ctx, s), block)
 	}
 	return round, nil

@@ -52,7 +52,8 @@ func (s *System) checkUnit(ctx context.Context, n *running.Node) error {
 		if pid == main {
 			return nil
 		}
-		if pid = s.Proc.Parent(pid); !s.isWrapper(pid) {
+		pid = s.Proc.Parent(pid)
+		if !s.isWrapper(pid) {
 			break
 		}
 	}
@@ -87,7 +88,8 @@ func withAbsolutePaths(line string) string {
 		return withAbsoluteWords(line)
 	}
 	before := withAbsoluteWords(line[:change[0]])
-	from, to := change[2], change[3]
+	from := change[2]
+	to := change[3]
 	if from < 0 {
 		return before + line[change[0]:]
 	}

@@ -27,7 +27,8 @@ func (r *Record) makeHome() error {
 		return err
 	}
 	if earlier, err := ReadRecord(r.Home); err == nil {
-		r.Found, r.Peers = earlier.Found, earlier.Peers
+		r.Found = earlier.Found
+		r.Peers = earlier.Peers
 	} else {
 		entries, err := os.ReadDir(r.Home)
 		if err != nil {
@@ -53,7 +54,8 @@ func (r *Record) makeHome() error {
 
 // retireHome removes what attach added to the system, and renames the home so that no manager uses it.
 func (m *move) retireHome(ctx context.Context) error {
-	ctx, r := context.WithoutCancel(ctx), m.r
+	ctx = context.WithoutCancel(ctx)
+	r := m.r
 	m.releaseData()
 	last := Detached
 	if m.keep && r.Step != Preparing && r.Step != Detached {

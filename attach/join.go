@@ -12,7 +12,8 @@ import (
 
 // createHome writes the record and the manager's files, from this run's plan and flags.
 func (m *move) createHome(ctx context.Context) error {
-	r, p := m.r, m.plan
+	r := m.r
+	p := m.plan
 	r.Relayed = p.Public != ""
 	r.PausedByArgument = startsPaused(nodeargs.Parse(p.Node.Args).Settings())
 	if len(r.OneStart) > 0 {

@@ -130,7 +130,8 @@ func (m *portMap) move(ctx context.Context, l listener) (listener, error) {
 
 // moveListeners rewrites the template's listeners, including those that nodeos has by default.
 func (m *portMap) moveListeners(ctx context.Context) error {
-	n, s := &m.plan.Node, m.plan.Settings
+	n := &m.plan.Node
+	s := m.plan.Settings
 	text := s.Template
 	if len(n.All("p2p-listen-endpoint")) == 0 {
 		text += "p2p-listen-endpoint = " + defaultP2P + "\n"
@@ -195,7 +196,8 @@ func withAnnouncedInOrder(lines []string, endpoints map[string]string) []string 
 
 // listLostPorts names each published address that no listener takes over.
 func (m *portMap) listLostPorts() {
-	s, ports := m.plan.Settings, m.ctr.NetworkSettings.Ports
+	s := m.plan.Settings
+	ports := m.ctr.NetworkSettings.Ports
 	for _, inner := range slices.Sorted(maps.Keys(ports)) {
 		for _, b := range ports[inner] {
 			address := net.JoinHostPort(cmp.Or(b.HostIP, "0.0.0.0"), b.HostPort)

@@ -23,7 +23,7 @@ func (m *move) startManager(ctx context.Context) error {
 	tries := 0
 	err := m.pollUntil(ctx, startTimeout, "the manager to answer", func(ctx context.Context) (string, error) {
 		_, stateErr := m.state(ctx)
-		if stateErr == nil || start != nil && !start.finishedFor(appearTimeout, m.Now()) {
+		if stateErr == nil || (start != nil && !start.finishedFor(appearTimeout, m.Now())) {
 			return "", stateErr
 		}
 		switch isRunning, err := m.host.managerRunning(m.r.Home); {
@@ -34,7 +34,8 @@ func (m *move) startManager(ctx context.Context) error {
 			return "", &Problem{"the manager is not running after its start command", m.r.logHint()}
 		default:
 			m.Say("starting the manager")
-			m.starts, tries = m.starts+1, tries+1
+			m.starts++
+			tries++
 			start = m.launch(ctx, m.runManager)
 		}
 		return "", stateErr
@@ -69,7 +70,8 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 	if isRunning, err := m.host.managerRunning(m.r.Home); isRunning || err != nil {
 		return state, stateErr
 	}
-	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
+	m.restarts++
+	if m.restarts > maxRestarts || !m.canStartManager() {
 		return state, &Problem{"the manager has exited", m.r.logHint()}
 	}
 	if err := m.startManager(ctx); err != nil {
@@ -104,7 +106,8 @@ func (m *move) awaitNode(ctx context.Context, awaitReady bool, limit time.Durati
 		if err != nil {
 			return "", err
 		}
-		if state = next; state.Node != "running" {
+		state = next
+		if state.Node != "running" {
 			started = m.Now()
 		}
 		if !awaitReady || state.Ready || state.Node == "failed" || state.holder() != "" || m.since(started) > stuckTimeout {
@@ -193,7 +196,8 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 		}
 		// Reread the member list: at the first read, a new manager may still have been replaying its raft log.
 		state, _ = m.state(ctx)
-		m.yielded, m.r.Peers = true, state.Members != 1
+		m.yielded = true
+		m.r.Peers = state.Members != 1
 		return "", nil
 	})
 }
@@ -203,7 +207,8 @@ func (m *move) leaveCluster(ctx context.Context) error {
 	const limit = 30 * time.Second
 	r := m.r
 	m.Say("%s is leaving the cluster", r.Member)
-	r.Others, r.Peers = true, true
+	r.Others = true
+	r.Peers = true
 	if err := r.write(r.Step); err != nil {
 		return err
 	}

@@ -124,10 +124,11 @@ func (s *Steps) pollUntil(
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	last, nextNotice := "no answer", s.Now().Add(firstNotice)
+	last := "no answer"
+	nextNotice := s.Now().Add(firstNotice)
 	for {
 		missing, err := check(pollCtx)
-		if _, final := errors.AsType[*Problem](err); final || missing == "" && err == nil {
+		if _, final := errors.AsType[*Problem](err); final || (missing == "" && err == nil) {
 			return err
 		}
 		if err != nil && pollCtx.Err() == nil {
@@ -201,7 +202,7 @@ func (m *move) describeSigners(ctx context.Context) string {
 		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyClusterSigns, holder)
 	case !m.yielded && m.r.Step == Attached && state.yielded():
 		return signerUnknown + ": the old node is stopped, and the cluster has yielded to a node outside it."
-	case m.yielded || stateErr == nil && state.Lease != nil:
+	case m.yielded || (stateErr == nil && state.Lease != nil):
 		return nobodyCanSign + ": the old node is stopped, and no member holds the lease."
 	}
 	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Check on another member."

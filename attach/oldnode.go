@@ -176,7 +176,8 @@ func compareKeys(s node.Schedules, accounts, keys []string) keyMatch {
 				have++
 			}
 		}
-		result.scheduled, result.matches = true, result.matches || have > 0
+		result.scheduled = true
+		result.matches = result.matches || have > 0
 		// The weights are unknown, but each is at least 1.
 		result.complete = result.complete && have > 0 && (have == len(p.Keys) || have >= int(p.Threshold))
 		if have == 0 {

@@ -33,7 +33,8 @@ const (
 // recordProgram records which nodeos binary detach will revert to. If the operator names a script, it is assumed to be
 // the old node's wrapper.
 func (p *Plan) recordProgram() {
-	r, n := p.record, &p.Node
+	r := p.record
+	n := &p.Node
 	r.Program = p.Program
 	if n.Container != "" {
 		r.Image = releaseVersion(p.info.Version)
@@ -131,7 +132,8 @@ func (m *move) compareBinaries(
 	r := m.r
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
-	oldVersion, where := releaseVersion(out), old.Path
+	oldVersion := releaseVersion(out)
+	where := old.Path
 	if r.Owner.Container != "" {
 		oldVersion, where = cmp.Or(image, oldVersion), "in the "+r.Owner.String()
 		fixHint = imageHint

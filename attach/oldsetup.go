@@ -102,7 +102,8 @@ func (r *Record) staysPassive(setup oldSetup) bool {
 func (m *move) needsPause(ctx context.Context) bool {
 	setup, err := m.System.readOldSetup(ctx, m.r)
 	// Here the record may add to what is seen: a needless pause does less harm than a second signer.
-	accounts, keys := slices.Concat(setup.accounts, m.r.Accounts), slices.Concat(setup.keys, m.r.Keys)
+	accounts := slices.Concat(setup.accounts, m.r.Accounts)
+	keys := slices.Concat(setup.keys, m.r.Keys)
 	switch {
 	case m.r.Relay, startsPaused(setup.settings):
 		return false

@@ -41,7 +41,8 @@ func locateData(n *running.Node) (dataLayout, error) {
 		if hostPath == "" {
 			return p, notOnHost(f.Option, f.Path)
 		}
-		if hostPaths[f.Option] = hostPath; hostPath != nodedirs.Under(hostPaths[f.Base], f.Value) {
+		hostPaths[f.Option] = hostPath
+		if hostPath != nodedirs.Under(hostPaths[f.Base], f.Value) {
 			p.moved[f.Option] = hostPath
 		}
 		p.writes = append(p.writes, hostPath)

@@ -97,7 +97,7 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	if unit != "" && !strings.HasSuffix(unit, ".service") {
 		unit += ".service"
 	}
-	all = slices.DeleteFunc(all, func(n running.Node) bool { return n.Managed || unit != "" && n.Unit != unit })
+	all = slices.DeleteFunc(all, func(n running.Node) bool { return n.Managed || (unit != "" && n.Unit != unit) })
 	switch {
 	case len(all) == 1:
 		return &all[0], nil
@@ -243,7 +243,9 @@ func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 func (p *Plan) checkTemplate(home string) error {
 	settings := node.Settings{Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P}
 	if !p.NoProducer {
-		settings.Producers, settings.Keys, settings.Socket = []string{"any"}, []string{"any"}, filepath.Join(home, "gate.sock")
+		settings.Producers = []string{"any"}
+		settings.Keys = []string{"any"}
+		settings.Socket = filepath.Join(home, "gate.sock")
 	}
 	built, err := node.Build(settings)
 	var c *node.ConfigError
@@ -318,7 +320,8 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 
 // fillRecord builds the Record that Attach and Detach need.
 func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
-	n, e := &p.Node, &p.evidence
+	n := &p.Node
+	e := &p.evidence
 	produced := p.verdict.produces == yes
 	// A standby must not start unpaused after a detach, unless it is known to have run unpaused before.
 	paused := !produced && len(e.accounts) > 0 && (e.paused == yes || e.paused == unknown)
@@ -335,7 +338,8 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 		p.record.Manager.Dir, _ = os.Getwd() // if unknown, later runs use their working directory
 	}
 	if !n.Has("producer_api_plugin") {
-		p.record.ProducerAPI, p.record.ResumeAPI = Endpoint{}, Endpoint{}
+		p.record.ProducerAPI = Endpoint{}
+		p.record.ResumeAPI = Endpoint{}
 	}
 	if e.schedules == nil {
 		p.record.ChainAPI = Endpoint{}

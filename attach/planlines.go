@@ -13,7 +13,8 @@ import (
 
 // Lines describes the plan for the operator, one fact per line.
 func (p *Plan) Lines() []string {
-	n, r := &p.Node, p.record
+	n := &p.Node
+	r := p.record
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	add("nodeos, pid %d, user %s, %s", n.PID, userName(n.UID), p.describeRole())
@@ -72,7 +73,8 @@ func (p *Plan) Lines() []string {
 func (p *Plan) inSchedule() bool { return slices.ContainsFunc(p.Schedule, p.round().ours) }
 
 func (p *Plan) describeRole() string {
-	accounts, v := strings.Join(p.evidence.accounts, ", "), p.verdict
+	accounts := strings.Join(p.evidence.accounts, ", ")
+	v := p.verdict
 	switch {
 	case v.produces != yes:
 		return "does not produce: " + v.why

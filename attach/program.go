@@ -28,7 +28,9 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 	defer cancel()
 	cmd := exec.CommandContext(ctx, p.Path, option)
 	var out strings.Builder
-	cmd.Env, cmd.Stdout, cmd.WaitDelay = p.Env, &out, time.Second
+	cmd.Env = p.Env
+	cmd.Stdout = &out
+	cmd.WaitDelay = time.Second
 	err := child.Run(cmd, child.Options{User: user})
 	return out.String(), err
 }

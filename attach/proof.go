@@ -51,11 +51,13 @@ func (p *productionCheck) evaluate(s observation) (result, missing string, err e
 	if p.readyAt.IsZero() {
 		p.readyAt = s.now
 	}
-	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.readyAt)
+	now := chain.SlotAt(s.now.UnixMilli())
+	waited := s.now.Sub(p.readyAt)
 	unsigned := s.round.count(max(chain.SlotAt(p.readyAt.UnixMilli()), p.after)+2, now-maxBlockDelaySlots)
 	// Require two polls in a row: on a busy host, one observation may be older than its timestamp.
 	wasLate := p.missedWindow
-	if p.missedWindow = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.missedWindow && wasLate {
+	p.missedWindow = unsigned >= chain.WindowSlots && waited >= firstBlockGrace
+	if p.missedWindow && wasLate {
 		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
 	}
 	next, scheduled := (now - maxBlockDelaySlots).Next(s.round.Schedule, s.round.ours)

@@ -29,7 +29,8 @@ func (p *Plan) publicAPI() {
 	if p.Public == "" {
 		return
 	}
-	n, s := &p.Node, p.Settings
+	n := &p.Node
+	s := p.Settings
 	const credentials = "access-control-allow-credentials"
 	public := PublicSettings{
 		AllowOrigin:      n.Get("access-control-allow-origin"),
@@ -39,7 +40,8 @@ func (p *Plan) publicAPI() {
 	public.MaxBody, _ = strconv.ParseUint(n.Get("max-body-size"), 10, 32)
 	if age := n.Get("access-control-max-age"); age != "" {
 		seconds, err := strconv.ParseUint(age, 10, 31)
-		if public.MaxAge = time.Duration(seconds) * time.Second; err != nil || seconds == 0 {
+		public.MaxAge = time.Duration(seconds) * time.Second
+		if err != nil || seconds == 0 {
 			public.MaxAge = 0
 			s.drop("access-control-max-age = %s: the public API only sends a positive number of seconds", age)
 		}

@@ -73,11 +73,14 @@ func (m *move) planKeep(ctx context.Context) ([]string, error) {
 func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.detachSummary(keep), "\n- ") }
 
 func (r *Record) detachSummary(keep bool) []string {
-	old, untouched := r.Owner.String(), r.Owner.String()+" is left as it is."
+	old := r.Owner.String()
+	untouched := r.Owner.String() + " is left as it is."
 	if r.Owner.Stop != "" { // String would name the stop command
-		old, untouched = "The old node", "The old node is left as it is."
+		old = "The old node"
+		untouched = "The old node is left as it is."
 	}
-	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
+	leaves := r.Member + " leaves the cluster and is stopped."
+	starts := old + " starts with its old configuration."
 	switch {
 	case r.Step == Preparing:
 		return []string{untouched, "The manager is stopped, and its home is renamed."}

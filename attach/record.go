@@ -162,7 +162,8 @@ func (r *Record) write(step Step) error {
 	if err != nil {
 		return err
 	}
-	if text = append(text, '\n'); os.Geteuid() == 0 && !r.untrusted {
+	text = append(text, '\n')
+	if os.Geteuid() == 0 && !r.untrusted {
 		return writeAsRoot(r.Home, RecordName, text)
 	}
 	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), text) })

@@ -100,7 +100,8 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	section := ""
 	for line := range strings.Lines(strings.ReplaceAll(unit, "\\\n", " ")) {
 		key, value, _ := strings.Cut(line, "=")
-		if key = strings.TrimSpace(key); strings.HasPrefix(key, "[") {
+		key = strings.TrimSpace(key)
+		if strings.HasPrefix(key, "[") {
 			section = key
 		}
 		prefixed := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
@@ -228,7 +229,9 @@ func (t trialCommand) runUntilAPIAnswers(ctx context.Context, address string) (o
 	}
 	defer client.Close()
 	var out strings.Builder
-	t.cmd.Stdout, t.cmd.Stderr, t.cmd.WaitDelay = &out, &out, time.Second
+	t.cmd.Stdout = &out
+	t.cmd.Stderr = &out
+	t.cmd.WaitDelay = time.Second
 	c, err := child.Start(t.cmd, t.options)
 	if err != nil {
 		return "", err
@@ -261,7 +264,8 @@ func failureLines(output string) string {
 		routine := slices.ContainsFunc([]string{"info ", "debug ", "<6>", "<7>"}, func(level string) bool {
 			return strings.HasPrefix(line, level)
 		})
-		if line = strings.TrimSpace(node.Mask(line)); line != "" && !routine {
+		line = strings.TrimSpace(node.Mask(line))
+		if line != "" && !routine {
 			lines = append(lines, "  "+strings.ToValidUTF8(line[:min(len(line), width)], ""))
 		}
 	}

@@ -196,10 +196,13 @@ func (p *Plan) chooseKind(o Options) error {
 			"omit --no-producer, or remove its producer-name and restart it",
 		}
 	}
-	if p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey); p.NoProducer && hasKey {
+	p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey)
+	if p.NoProducer && hasKey {
 		addPlanLine(&s.dropped,
 			"its block-signing key, which a relay must not have: delete it from the old config.ini too")
-		s.Keys, s.Keosd, s.Public = "", "", nil
+		s.Keys = ""
+		s.Keosd = ""
+		s.Public = nil
 	}
 	return nil
 }

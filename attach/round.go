@@ -24,9 +24,11 @@ func (r Round) gap() time.Duration {
 	if !slices.ContainsFunc(r.Schedule, r.ours) {
 		return 0
 	}
-	longest, streak := 0, 0
+	longest := 0
+	streak := 0
 	for i := range 2 * len(r.Schedule) {
-		if streak++; r.ours(r.Schedule[i%len(r.Schedule)]) {
+		streak++
+		if r.ours(r.Schedule[i%len(r.Schedule)]) {
 			streak = 0
 		}
 		longest = max(longest, streak)

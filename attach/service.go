@@ -54,7 +54,8 @@ func (v service) writableDirs() []string {
 		all = append(all, nodedirs.Resolve(dir))
 	}
 	for _, pair := range v.renames {
-		parent, other := nodedirs.Resolve(pair[0]), nodedirs.Resolve(pair[1])
+		parent := nodedirs.Resolve(pair[0])
+		other := nodedirs.Resolve(pair[1])
 		point, _ := v.proc.Mount(parent)
 		if otherPoint, _ := v.proc.Mount(other); otherPoint != point {
 			continue
@@ -236,10 +237,12 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 // hasOtherUsersFiles reports whether another user owns a folder, one of its parents or anything in it. Root can write
 // such files only with CAP_DAC_OVERRIDE. What cannot be read counts as another user's.
 func hasOtherUsersFiles(dir string) bool {
-	dir, found := nodedirs.Resolve(dir), false
+	dir = nodedirs.Resolve(dir)
+	found := false
 	check := func(_ string, info fs.FileInfo) error {
 		uid, _ := ownerOf(info)
-		if found = found || uid != 0; found {
+		found = found || uid != 0
+		if found {
 			return fs.SkipAll
 		}
 		return nil

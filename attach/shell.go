@@ -98,7 +98,8 @@ func (r *Record) describeUser(c shellCommand) string {
 }
 
 func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
-	line, m := c.line, r.Manager
+	line := c.line
+	m := r.Manager
 	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.runsAsRoot(c) {
 		ctx, line = child.WithUser(ctx, as), loginEnv(m.UID)+withoutSwitchTo(m.UID, line)
 	}
@@ -133,7 +134,8 @@ func needsRoot(line, dir string) bool {
 	const maxDepth = 3
 	var search func(text string, depth int) bool
 	search = func(text string, depth int) bool {
-		if text = shellComment.ReplaceAllString(text, ""); rootTool.MatchString(text) {
+		text = shellComment.ReplaceAllString(text, "")
+		if rootTool.MatchString(text) {
 			return true
 		}
 		return depth < maxDepth && slices.ContainsFunc(pathWord.FindAllString(text, -1), func(word string) bool {
@@ -205,7 +207,8 @@ func shellWords(command string) (words []string) {
 	var inner []string
 	for _, m := range shellWord.FindAllStringSubmatch(command, -1) {
 		word := m[1] + m[2] + m[3]
-		if words = append(words, word); strings.Contains(word, " ") && words[0] != "cd" {
+		words = append(words, word)
+		if strings.Contains(word, " ") && words[0] != "cd" {
 			inner = append(inner, strings.Fields(word)...)
 		}
 	}

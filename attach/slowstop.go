@@ -56,18 +56,20 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 		return !slices.ContainsFunc(e.initial, func(p running.Process) bool { return p.PID == n.PID })
 	})
 	err = e.probe(ctx, e.api)
-	if !guarded || hasNewProcess || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) {
+	if !guarded || hasNewProcess || (!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist)) {
 		e.apiClosedAt = time.Time{}
 		return nil
 	}
-	if e.apiClosedAt = cmp.Or(e.apiClosedAt, e.Now()); e.since(e.apiClosedAt) < minClosedTime {
+	e.apiClosedAt = cmp.Or(e.apiClosedAt, e.Now())
+	if e.since(e.apiClosedAt) < minClosedTime {
 		return nil
 	}
 	state, err := e.state(ctx)
 	if err != nil || state.Fit == "" {
 		return err
 	}
-	if e.yielded = false; state.holder() == "" {
+	e.yielded = false
+	if state.holder() == "" {
 		if err := e.Cluster.TakeOver(ctx); err != nil {
 			return err
 		}

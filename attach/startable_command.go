@@ -133,7 +133,9 @@ func (c *commandCheck) checkTarget(ctx context.Context, words []string) error {
 	if last < 2 || words[last-1] != "start" || strings.HasPrefix(words[last], "-") {
 		return nil
 	}
-	program, flags, target := words[0], words[1:last-1], words[last]
+	program := words[0]
+	flags := words[1 : last-1]
+	target := words[last]
 	switch {
 	case !c.r.seesOwnersTargets():
 		return nil

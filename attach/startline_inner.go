@@ -22,7 +22,8 @@ func (r *Record) startTarget() (target *Record, flags []string) {
 	if m == nil || !r.seesOwnersTargets() {
 		return r, nil
 	}
-	program, name := m[1], m[3]
+	program := m[1]
+	name := m[3]
 	flags = strings.Fields(m[2])
 	copied := *r
 	switch {

@@ -59,9 +59,15 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 		}
 	}
 	n := &old[max(0, slices.IndexFunc(old, func(n oldNode) bool { return len(n.Settings) > 0 }))].Node
-	if c.seen = c.Now(); n.PID != c.pid {
-		c.pid, c.pidSince, c.resumed, c.production.readyAt = n.PID, c.Now(), false, time.Time{}
-		c.firstAnswer, c.follows, c.signed = time.Time{}, false, 0
+	c.seen = c.Now()
+	if n.PID != c.pid {
+		c.pid = n.PID
+		c.pidSince = c.Now()
+		c.resumed = false
+		c.production.readyAt = time.Time{}
+		c.firstAnswer = time.Time{}
+		c.follows = false
+		c.signed = 0
 		c.api = c.findAPI(ctx, n)
 	}
 	if !c.oldSigns {
@@ -89,7 +95,8 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 		}
 		c.Say("starting the old node")
 		c.skipStrayCheck = false
-		c.launched, c.seen = c.Now(), time.Time{}
+		c.launched = c.Now()
+		c.seen = time.Time{}
 		c.start = c.launch(ctx, func(ctx context.Context) error { return c.System.start(ctx, c.r, false) })
 	}
 	hint := "fix the cause shown in its log, then repeat the command"
@@ -109,7 +116,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
 	found, err := c.System.endpoints(ctx, n)
-	if err != nil || len(n.Settings) == 0 || r.Process.PID != 0 && r.ChainAPI.Address == "" {
+	if err != nil || len(n.Settings) == 0 || (r.Process.PID != 0 && r.ChainAPI.Address == "") {
 		return apiEndpoints{chain: r.ChainAPI, producer: r.ProducerAPI, resume: r.ResumeAPI}
 	}
 	return found
@@ -160,7 +167,8 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	} else if info.HeadNum > c.head+1 { // on a busy host, a whole window can pass between two polls
 		var known bool
 		c.round = s.round
-		if s.signed, known = c.latestOwnBlock(ctx, c.api.chain, c.production.after); !known {
+		s.signed, known = c.latestOwnBlock(ctx, c.api.chain, c.production.after)
+		if !known {
 			return s, errors.New("cannot read its latest blocks")
 		}
 	}
@@ -173,11 +181,13 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	case err != nil && !noAPI(err):
 		return s, err
 	case paused && !c.resumed && (c.r.Resumed || startsPaused(n.Settings)):
-		s.signed, s.notReadyReason = 0, "it has just been resumed"
+		s.signed = 0
+		s.notReadyReason = "it has just been resumed"
 		return s, c.resume(ctx)
 	}
 	if info.HeadNum != c.head {
-		c.head, c.headAt = info.HeadNum, s.now
+		c.head = info.HeadNum
+		c.headAt = s.now
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
 	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head is reported later, as a missed window
@@ -193,7 +203,8 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	// With enable-stale-production, a node without peers signs a fork of its own, so our blocks prove nothing.
 	missing, err := c.awaitAdvance(n, info, c.alone || !s.round.ours(info.HeadProducer))
 	if missing != "" {
-		s.signed, s.notReadyReason = 0, missing
+		s.signed = 0
+		s.notReadyReason = missing
 	}
 	return s, err
 }
@@ -239,7 +250,8 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 	if c.since(c.logRead) < minReadyTime {
 		return missingBlock, nil
 	}
-	if c.logRead = c.Now(); c.r.Resumed && !c.resumed {
+	c.logRead = c.Now()
+	if c.r.Resumed && !c.resumed {
 		return missingBlock, c.resume(ctx)
 	}
 	log := readLog(ctx, c.System, n)
@@ -261,7 +273,8 @@ func (c *oldNodeStart) resume(ctx context.Context) error {
 	if noAPI(err) {
 		return &Problem{"the old node starts paused, and has no API to resume it", "remove its pause-on-startup"}
 	}
-	if c.resumed = err == nil; c.resumed {
+	c.resumed = err == nil
+	if c.resumed {
 		c.Say("the old node started paused and was resumed, as before the attach; a restart will pause it again")
 	}
 	return err

@@ -102,7 +102,8 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 		if err != nil {
 			return "", err
 		}
-		if alive = alive || isAlive; isAlive && !slices.ContainsFunc(old, func(n oldNode) bool { return n.PID == p.PID }) {
+		alive = alive || isAlive
+		if isAlive && !slices.ContainsFunc(old, func(n oldNode) bool { return n.PID == p.PID }) {
 			old = append(old, oldNode{Node: running.Node{PID: p.PID}})
 		}
 	}
@@ -127,7 +128,8 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 
 // terminateOrphans sends SIGTERM to child processes that outlived the old node, because stop scripts miss them.
 func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
-	if e.orphanedAt = cmp.Or(e.orphanedAt, e.Now()); e.signaled || e.since(e.orphanedAt) < orphanGracePeriod {
+	e.orphanedAt = cmp.Or(e.orphanedAt, e.Now())
+	if e.signaled || e.since(e.orphanedAt) < orphanGracePeriod {
 		return
 	}
 	e.signaled = true

@@ -154,7 +154,8 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 		if hostPath == "" {
 			return notOnHost(s.Key, path)
 		}
-		if *list = append(*list, hostPath); hostPath != nodedirs.Under(c.node.DataDir, path) {
+		*list = append(*list, hostPath)
+		if hostPath != nodedirs.Under(c.node.DataDir, path) {
 			line = s.Key + " = " + prefix + hostPath
 			c.s.change("%s: %s, the file's path on this host", s.Key, hostPath)
 		}
@@ -217,7 +218,8 @@ func (c *converter) keosd(public, url string) error {
 		if hostPath == "" {
 			return notOnHost("keosd's socket", socket)
 		}
-		url, c.s.reads = "unix://"+hostPath, append(c.s.reads, hostPath)
+		url = "unix://" + hostPath
+		c.s.reads = append(c.s.reads, hostPath)
 	}
 	if c.s.Keosd != "" && c.s.Keosd != url {
 		return &Problem{"config.ini names more than one keosd", "Roundtable can use only one: import all keys into it"}

@@ -98,8 +98,9 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	}
 	// A node that is loading or replaying may take a long time. A running one that stays unfit for the same reason will
 	// not recover.
-	if missing != t.reason || state.Node != "running" && state.Node != "failed" {
-		t.reason, t.reasonAt = missing, t.Now()
+	if missing != t.reason || (state.Node != "running" && state.Node != "failed") {
+		t.reason = missing
+		t.reasonAt = t.Now()
 	}
 	if missing != "" && t.since(t.reasonAt) > stuckTimeout &&
 		(t.production == nil || t.production.readyAt.IsZero() || t.result != "") {
@@ -126,7 +127,8 @@ func (t *takeover) checkOld() (missing string, err error) {
 		return "", nil
 	}
 	if old[0].PID != t.oldPID || t.oldSince.IsZero() {
-		t.oldPID, t.oldSince = old[0].PID, t.Now()
+		t.oldPID = old[0].PID
+		t.oldSince = t.Now()
 	} else if t.since(t.oldSince) > minUptime {
 		t.mustYieldNow = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
@@ -136,7 +138,7 @@ func (t *takeover) checkOld() (missing string, err error) {
 
 // takeOverProduction takes over as soon as that is safe, and waits for confirmation that the cluster is producing.
 func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing string, err error) {
-	if state.holder() == "" && (t.production == nil || state.Lease != nil && state.Lease.Yielded != 0) {
+	if state.holder() == "" && (t.production == nil || (state.Lease != nil && state.Lease.Yielded != 0)) {
 		if missing, err := t.takeoverBlocker(state); missing != "" || err != nil {
 			return missing, err
 		}
@@ -157,7 +159,8 @@ func (t *takeover) takeOverProduction(ctx context.Context, state State) (missing
 func (t *takeover) takeoverBlocker(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
 		isRunning, err := t.managedNodeRunning()
-		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !isRunning {
+		t.ownSince = cmp.Or(t.ownSince, t.Now())
+		if !isRunning {
 			t.ownSince = time.Time{}
 		}
 		if !isRunning || t.since(t.ownSince) < minUptime {

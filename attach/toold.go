@@ -76,7 +76,8 @@ func (m *move) ensureYield(ctx context.Context) error {
 	}
 	limit := startTimeout
 	if m.yielded || m.NoSigner {
-		if limit = stateTimeout; stateErr != nil {
+		limit = stateTimeout
+		if stateErr != nil {
 			return nil //nolint:nilerr // the yield is known, so the manager need not answer
 		}
 	}

@@ -71,7 +71,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	}
 	// The trial uses its own folders and ports, so errors about them do not apply to the live node.
 	why := nodeargs.FindRejection(strings.Join(masked, "\n"))
-	if why == nil || !why.Unknown && namesExternalResource(why.Option) {
+	if why == nil || (!why.Unknown && namesExternalResource(why.Option)) {
 		return problem
 	}
 	return rejectedError{problem, why}

@@ -181,7 +181,8 @@ func (p *Plan) planEnvironment(inherits bool) {
 	if len(p.Env) > 0 {
 		p.Settings.change("environment variables %s: node.env in config.toml", strings.Join(slices.Sorted(maps.Keys(p.Env)), ", "))
 	}
-	if slices.Sort(lost); len(lost) > 0 {
+	slices.Sort(lost)
+	if len(lost) > 0 {
 		p.Settings.drop("environment variables %s; add those that nodeos needs to node.env", strings.Join(lost, ", "))
 	}
 }
@@ -192,7 +193,7 @@ func (p *Plan) absoluteLibraryPaths(name, value string) string {
 	if name != "LD_LIBRARY_PATH" && name != "LD_PRELOAD" {
 		return value
 	}
-	paths := strings.FieldsFunc(value, func(r rune) bool { return r == ':' || r == ' ' && name == "LD_PRELOAD" })
+	paths := strings.FieldsFunc(value, func(r rune) bool { return r == ':' || (r == ' ' && name == "LD_PRELOAD") })
 	for i, path := range paths {
 		searched := name == "LD_PRELOAD" && !strings.Contains(path, "/")
 		if !searched && !strings.HasPrefix(path, "$") {

@@ -38,17 +38,17 @@ func (u Unit) User() string { return cmp.Or(u["User"], "root") }
 func (u Unit) Denies(path string, write bool) error {
 	edit := "systemctl edit " + strings.TrimSuffix(cmp.Or(u["Id"], "roundtable"), ".service") + ", and add to [Service]: "
 	target := nodedirs.Resolve(path)
-	mounted := u.listsPath(target, "BindPaths") || !write && u.listsPath(target, "BindReadOnlyPaths")
+	mounted := u.listsPath(target, "BindPaths") || (!write && u.listsPath(target, "BindReadOnlyPaths"))
 	inAny := func(dirs []string) bool {
 		return slices.ContainsFunc(dirs, func(dir string) bool {
 			return nodedirs.Within(path, dir) || nodedirs.Within(target, dir)
 		})
 	}
 	protectHome := u["ProtectHome"]
-	readOnly := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev") ||
-		protectHome == "read-only" && inAny(userHomes)
+	readOnly := (u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev")) ||
+		(protectHome == "read-only" && inAny(userHomes))
 	switch {
-	case inAny(userHomes) && (protectHome == "yes" || protectHome == "tmpfs" && !mounted):
+	case inAny(userHomes) && (protectHome == "yes" || (protectHome == "tmpfs" && !mounted)):
 		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
 	case mounted:
 	case u.listsPath(target, "InaccessiblePaths"),

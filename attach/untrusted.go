@@ -37,7 +37,9 @@ func (r *Record) markUntrusted(file fs.FileInfo) error {
 			gid, _ = strconv.Atoi(account.Gid)
 		}
 	}
-	r.untrusted, r.Manager.UID, r.Manager.GID = true, int(uid), gid
+	r.untrusted = true
+	r.Manager.UID = int(uid)
+	r.Manager.GID = gid
 	return nil
 }
 

@@ -59,7 +59,8 @@ func controllerOf(dir string) (uid, gid uint32, err error) {
 	uid, gid = ownerOf(info)
 	err = durable.Walk(dir, func(_ string, info fs.FileInfo) error {
 		if linkUID, linkGID := ownerOf(info); info.Mode().Type() == fs.ModeSymlink && linkUID != 0 {
-			uid, gid = linkUID, linkGID
+			uid = linkUID
+			gid = linkGID
 			return fs.SkipAll
 		}
 		return nil
@@ -102,7 +103,7 @@ func credential(uid, gid int, groups []int) *syscall.Credential {
 func onlyRootWrites(info fs.FileInfo) bool {
 	uid, gid := ownerOf(info)
 	mode := info.Mode()
-	shared := mode&0o002 != 0 || mode&0o020 != 0 && gid != 0
+	shared := mode&0o002 != 0 || (mode&0o020 != 0 && gid != 0)
 	return uid == 0 && (!shared || mode&(fs.ModeSymlink|fs.ModeSticky) != 0)
 }
 
