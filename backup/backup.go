@@ -85,7 +85,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 		return nil, err
 	}
 	w.sources = slices.DeleteFunc(w.sources, func(f *sourceFile) bool {
-		return src.Ahead && !f.Dir && (f.class != appendOnly && f.class != archive || f.Shift.whole(f.Size) == 0)
+		return src.Ahead && !f.Dir && ((f.class != appendOnly && f.class != archive) || f.Shift.whole(f.Size) == 0)
 	})
 	if !src.Ahead && !slices.ContainsFunc(w.sources, func(f *sourceFile) bool { return !f.Dir }) {
 		return nil, fmt.Errorf("%w: no file in %s", ErrSource, src.Dir)
@@ -203,7 +203,9 @@ func (w *writer) collect(ctx context.Context) {
 // finish writes the manifest. Everything that it refers to must already be stored.
 func (w *writer) finish(ctx context.Context) error {
 	m := w.m
-	m.Packs, m.Tables, m.Entries = append(m.Packs, w.packer.all()...), append(m.Tables, w.tables.refs...), w.tables.count
+	m.Packs = append(m.Packs, w.packer.all()...)
+	m.Tables = append(m.Tables, w.tables.refs...)
+	m.Entries = w.tables.count
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -216,7 +218,8 @@ func (w *writer) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.objectSum, m.bytes = sumOf(object), int64(len(object))
+	m.objectSum = sumOf(object)
+	m.bytes = int64(len(object))
 	if m.Ahead {
 		if err := w.r.store.Delete(ctx, aheadPrefix+w.id); err != nil {
 			return fmt.Errorf("delete an older manifest: %w", err)

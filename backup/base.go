@@ -232,7 +232,8 @@ func (s *resumeIndex) find(of sum) (entry, packRef, bool) {
 func (r *Repository) loadResumeIndex(
 	ctx context.Context, id string, present map[string]int64, known map[uint32]record,
 ) (*resumeIndex, uint32, error) {
-	s, highest := &resumeIndex{}, uint32(0)
+	s := &resumeIndex{}
+	highest := uint32(0)
 	var unknown []uint32 // packs that are not in the journal
 	for name, size := range present {
 		prefix, backupID, number, ok := parseNumbered(name)

@@ -94,7 +94,8 @@ func (c *check) run(ctx context.Context) error {
 // up to the manifest's total, which was used to reserve disk space.
 func (c *check) count(ctx context.Context) ([]int64, error) {
 	c.progress.total(c.packBytes())
-	counts, data := make([]int64, len(c.m.Packs)), int64(0)
+	counts := make([]int64, len(c.m.Packs))
+	data := int64(0)
 	err := c.entries(ctx, func(p segmentRef) error {
 		if !p.hole() {
 			_, n := c.span(p)
@@ -116,7 +117,8 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 func (c *check) read(ctx context.Context, counts []int64) error {
 	pass := int64(c.r.entriesPerPass)
 	for from := 0; from < len(counts); {
-		to, n := from, int64(0)
+		to := from
+		n := int64(0)
 		for to < len(counts) && (to == from || n+counts[to] <= pass) {
 			n += counts[to]
 			to++
@@ -212,10 +214,11 @@ func (c *check) table(ctx context.Context, i int, cache bool) ([]entry, error) {
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
 	segmentRefs := make([]segmentRef, 0, n)
 	err := c.entries(ctx, func(p segmentRef) error {
-		if p.hole() || p.pack < from || p.pack >= to || c.want != nil && !c.want(c.m.Packs[p.pack]) {
+		if p.hole() || p.pack < from || p.pack >= to || (c.want != nil && !c.want(c.m.Packs[p.pack])) {
 			return nil
 		}
-		if skip--; skip >= 0 || skip < -n {
+		skip--
+		if skip >= 0 || skip < -n {
 			return nil
 		}
 		if c.need != nil {

@@ -103,7 +103,8 @@ func (d *manifestDecoder) read(m *manifest) error {
 			err = d.Decode(field)
 		case key == "files":
 			m.Files, err = list(d, key, maxFiles, func(f *file) error {
-				if d.names += len(f.Path); d.names > maxNames {
+				d.names += len(f.Path)
+				if d.names > maxNames {
 					return errors.New("the file paths exceed the size limit")
 				}
 				return nil

@@ -194,7 +194,8 @@ func (w *writer) reuse(ctx context.Context, k *fileWork, m match) (bool, error) 
 // copyEntries copies entries of a base into the file, starting at segment index "at".
 func (w *writer) copyEntries(k *fileWork, m match, at int64, entries []entry) {
 	var bytes int64
-	last, index := packRef{}, uint32(0)
+	last := packRef{}
+	index := uint32(0)
 	for i, e := range entries {
 		if e.hole() {
 			continue
@@ -252,13 +253,15 @@ func (w *writer) sameSegment(ctx context.Context, k *fileWork, m match, i int64)
 // send sends segments to the readers, in batches.
 func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n int64) error {
 	for n > 0 {
-		count, bytes := int64(0), int64(0)
+		count := int64(0)
+		bytes := int64(0)
 		for count < n {
 			_, size := k.Shift.span(first+count, k.file.Size)
 			if count > 0 && bytes+size > readBatch {
 				break
 			}
-			count, bytes = count+1, bytes+size
+			count++
+			bytes += size
 		}
 		j := job{fileWork: k, first: first, n: count}
 		for _, m := range all {
@@ -277,7 +280,8 @@ func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n in
 			w.release(k)
 			return context.Cause(ctx)
 		}
-		first, n = first+count, n-count
+		first += count
+		n -= count
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func walkExtents(
 		if err != nil {
 			return err
 		}
-		first, last := min(l.index(d), to), min(l.index(h-1), to-1)
+		first := min(l.index(d), to)
+		last := min(l.index(h-1), to-1)
 		if first > next {
 			if err := visit(holes, next, first-next); err != nil {
 				return err

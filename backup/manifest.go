@@ -81,7 +81,9 @@ func (m *manifest) check() error {
 	if int64(len(m.Tables)) != (m.Entries+tableEntries-1)/tableEntries {
 		return fmt.Errorf("the manifest has %d tables for %d segments", len(m.Tables), m.Entries)
 	}
-	folders, next, size := map[string]bool{".": true}, int64(0), int64(0)
+	folders := map[string]bool{".": true}
+	next := int64(0)
+	size := int64(0)
 	for i := range m.Files {
 		f := &m.Files[i]
 		if err := validPath(f.Path); err != nil {
@@ -106,10 +108,12 @@ func (m *manifest) check() error {
 		if f.Size < 0 || f.Size > maxSize || f.Shift < minShift || f.Shift > maxShift || f.First != next {
 			return fmt.Errorf("the manifest has an invalid size or segment layout for %.200q", f.Path)
 		}
-		if next += f.count(); next > m.Entries {
+		next += f.count()
+		if next > m.Entries {
 			return fmt.Errorf("the manifest declares %d segments, but its files have more", m.Entries)
 		}
-		if size += f.Size; size > maxSize {
+		size += f.Size
+		if size > maxSize {
 			return errors.New("the manifest's files are too large")
 		}
 	}
@@ -225,7 +229,8 @@ func (r *Repository) manifestObject(ctx context.Context, prefix, id string) ([]b
 
 // parse is like manifest, for an object that was already read. It may overwrite object.
 func (r *Repository) parse(prefix, id string, object []byte) (*manifest, error) {
-	s, size := sumOf(object), int64(len(object))
+	s := sumOf(object)
+	size := int64(len(object))
 	damaged := func(err error) (*manifest, error) {
 		if errors.Is(err, ErrNewer) || errors.Is(err, ErrKey) {
 			return nil, fmt.Errorf("read the manifest of backup %s: %w", id, err)
@@ -246,6 +251,8 @@ func (r *Repository) parse(prefix, id string, object []byte) (*manifest, error) 
 	if known := r.manifests[id]; known != "" && !m.Ahead && known != s.String() {
 		return damaged(fmt.Errorf("%w: its checksum is %s instead of %.64s", ErrExchanged, s, known))
 	}
-	m.name, m.objectSum, m.bytes = prefix+id, s, size
+	m.name = prefix + id
+	m.objectSum = s
+	m.bytes = size
 	return m, nil
 }

@@ -59,7 +59,8 @@ func (p Policy) Expired(all []Kept, now time.Time) []string {
 // rules returns the newest backup of each kind, and the backups that a rule other than Bytes keeps. sorted must be
 // ordered newest first.
 func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]bool) {
-	newest, keep = map[string]bool{}, map[string]bool{}
+	newest = map[string]bool{}
+	keep = map[string]bool{}
 	kinds := map[string]*tally{}
 	noRules := p.Last <= 0 && p.Daily <= 0 && p.Weekly <= 0 && p.Monthly <= 0 && p.Within <= 0
 	for _, k := range sorted {
@@ -82,7 +83,7 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 		day := t.day.first(p.Daily, at.Year()*1000+at.YearDay())
 		inWeek := t.week.first(p.Weekly, year*100+week)
 		month := t.month.first(p.Monthly, at.Year()*100+int(at.Month()))
-		if last || day || inWeek || month || p.Within > 0 && now.Sub(at) <= p.Within {
+		if last || day || inWeek || month || (p.Within > 0 && now.Sub(at) <= p.Within) {
 			keep[k.ID] = true
 		}
 	}

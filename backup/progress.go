@@ -51,9 +51,10 @@ func (p *progress) end(text string) {
 }
 
 func (p *progress) send(now time.Time) {
-	if p.report == nil || !p.force && now.Sub(p.reported) < reportInterval {
+	if p.report == nil || (!p.force && now.Sub(p.reported) < reportInterval) {
 		return
 	}
-	p.reported, p.force = now, false
+	p.reported = now
+	p.force = false
 	p.report(p.p)
 }

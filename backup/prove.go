@@ -110,7 +110,8 @@ func (f *fileReader) readAt(ctx context.Context, off, n int64) ([]byte, error) {
 		}
 		part := segment[off-begin:]
 		part = part[:min(int64(len(part)), n-int64(len(all)))]
-		all, off = append(all, part...), off+int64(len(part))
+		all = append(all, part...)
+		off += int64(len(part))
 	}
 	return all, nil
 }

@@ -121,7 +121,8 @@ func newRepository(s Store, o Options) *Repository {
 		r.now = time.Now
 	}
 	if r.parallel <= 0 {
-		r.parallel, r.transfers = min(runtime.GOMAXPROCS(0), 4), defaultTransfers
+		r.parallel = min(runtime.GOMAXPROCS(0), 4)
+		r.transfers = defaultTransfers
 	}
 	if r.packBytes <= 0 || r.packBytes > maxPackBytes {
 		r.packBytes = maxPackBytes

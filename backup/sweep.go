@@ -142,7 +142,8 @@ func (s *sweep) readStoreTime(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("ask the store for its time: %w", err)
 		}
-		if names = append(names, o.Name); o.Name == own {
+		names = append(names, o.Name)
+		if o.Name == own {
 			s.now = o.Modified
 		}
 	}
@@ -228,7 +229,7 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 		committed := slices.Contains(prefixes, manifestsPrefix)
 		var stay []string
 		for _, prefix := range prefixes {
-			if !s.drop[id] && (prefix == manifestsPrefix || !committed && !s.mayCollect(id)) {
+			if !s.drop[id] && (prefix == manifestsPrefix || (!committed && !s.mayCollect(id))) {
 				stay = append(stay, prefix)
 			} else {
 				toDelete = append(toDelete, root{prefix, id})

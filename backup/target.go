@@ -30,7 +30,8 @@ func (t *target) fileAt(s *restorer, index uint32) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.open, t.index = f, index
+	t.open = f
+	t.index = index
 	return f, nil
 }
 
@@ -93,7 +94,8 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 		for n < len(segment) && allZero(segment[n:min(n+page, len(segment))]) {
 			n = min(n+page, len(segment))
 		}
-		segment, off = segment[n:], off+int64(n)
+		segment = segment[n:]
+		off += int64(n)
 		n = 0
 		for n < len(segment) && !allZero(segment[n:min(n+page, len(segment))]) {
 			n = min(n+page, len(segment))
@@ -101,7 +103,8 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 		if _, err := f.WriteAt(segment[:n], off); err != nil {
 			return err
 		}
-		segment, off = segment[n:], off+int64(n)
+		segment = segment[n:]
+		off += int64(n)
 	}
 	return nil
 }
@@ -130,7 +133,8 @@ func punch(f *os.File, off, n int64) error {
 		if err != nil {
 			return err
 		}
-		off, n = off+int64(k), n-int64(k)
+		off += int64(k)
+		n -= int64(k)
 	}
 	return nil
 }

@@ -136,7 +136,7 @@ func (w *walker) visit(p, diskPath string, d fs.DirEntry) error {
 // wanted reports whether the source includes a path, or something below it.
 func (w *walker) wanted(p string) bool {
 	for _, e := range w.src.Except {
-		if matched, err := path.Match(e, p); e == p || err == nil && matched {
+		if matched, err := path.Match(e, p); e == p || (err == nil && matched) {
 			w.skip(p, "it is excluded")
 			return false
 		}
@@ -147,7 +147,8 @@ func (w *walker) wanted(p string) bool {
 	wanted := false
 	for _, f := range w.src.Files {
 		if f == "." || p == f || strings.HasPrefix(p, f+"/") {
-			w.matched[f], wanted = true, true
+			w.matched[f] = true
+			wanted = true
 		}
 		wanted = wanted || strings.HasPrefix(f, p+"/")
 	}
@@ -167,7 +168,9 @@ func (w *walker) add(p, diskPath string, info fs.FileInfo) error {
 		if f.Size < size {
 			return fmt.Errorf("%w: %s has shrunk: it has %d bytes, not %d", ErrChanged, diskPath, f.Size, size)
 		}
-		f.Size, f.CTime, f.capped = size, 0, true
+		f.Size = size
+		f.CTime = 0
+		f.capped = true
 	}
 	w.all = append(w.all, f)
 	return nil
