@@ -43,7 +43,9 @@ type object struct {
 func (m *Memory) KillAfter(n int, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.left, m.killing, m.lost = n, n >= 0, lost
+	m.left = n
+	m.killing = n >= 0
+	m.lost = lost
 }
 
 // Hook sets a function to call before each operation: put, get, list or delete. The hook may block, or return an error
