@@ -55,7 +55,8 @@ func awsConfig(
 	cfg, err = config.LoadDefaultConfig(ctx, func(l *config.LoadOptions) error {
 		l.Region = cmp.Or(q.Get("region"), env.get("AWS_REGION", "AWS_DEFAULT_REGION"))
 		l.SharedConfigProfile = cmp.Or(q.Get("profile"), creds.profile)
-		l.SharedCredentialsFiles, l.SharedConfigFiles = creds.credentialsFiles, creds.configFiles
+		l.SharedCredentialsFiles = creds.credentialsFiles
+		l.SharedConfigFiles = creds.configFiles
 		l.Credentials = creds.static
 		l.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(rt.share) // for the default credentials
 		if enabled("dualstack", "AWS_USE_DUALSTACK_ENDPOINT") {
@@ -140,7 +141,8 @@ func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err er
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil
 	}
 	if id := env.fromList("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"); id != "" {
-		secret, token := env.fromList("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"), env.fromList("AWS_SESSION_TOKEN")
+		secret := env.fromList("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
+		token := env.fromList("AWS_SESSION_TOKEN")
 		return awsCredentials{static: credentials.NewStaticCredentialsProvider(id, secret, token), keys: true}, nil
 	}
 	if file := env.fromList("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {

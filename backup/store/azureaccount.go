@@ -25,7 +25,8 @@ type azureAccount struct {
 // url returns the account's URL. On localhost or an emulator, which have no DNS name for the account, its name goes in
 // the path.
 func (a azureAccount) url() (string, error) {
-	domain, protocol := cmp.Or(a.domain, "blob.core.windows.net"), cmp.Or(a.protocol, "https")
+	domain := cmp.Or(a.domain, "blob.core.windows.net")
+	protocol := cmp.Or(a.protocol, "https")
 	if protocol != "http" && protocol != "https" {
 		return "", errors.New("protocol must be http or https")
 	}
@@ -69,7 +70,8 @@ func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Cli
 		}
 	}
 	options := &container.ClientOptions{ClientOptions: o}
-	key, sas := secret("AZURE_STORAGE_KEY"), secret("AZURE_STORAGE_SAS_TOKEN")
+	key := secret("AZURE_STORAGE_KEY")
+	sas := secret("AZURE_STORAGE_SAS_TOKEN")
 	if key == "" && sas == "" && connection != "" {
 		return container.NewClientFromConnectionString(connection, u.Host, options)
 	}

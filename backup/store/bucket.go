@@ -39,7 +39,7 @@ func (b *Bucket) Unused() []string { return b.unused }
 
 // withUnused adds the unused variables to a hint, if they may have caused the problem.
 func (b *Bucket) withUnused(code Code, hint string) string {
-	if len(b.unused) == 0 || code != Credentials && code != Permission && code != Region {
+	if len(b.unused) == 0 || (code != Credentials && code != Permission && code != Region) {
 		return hint
 	}
 	return hint + "; these variables are ignored: " + strings.Join(b.unused, ", ")
@@ -155,7 +155,8 @@ func (b *Bucket) try(ctx context.Context, op string, do func() error) error {
 			since = time.Now()
 		}
 		pause := delays.Next()
-		wait, retryTimeout := max(pause/2, min(v.after, maxRetryAfter))+rand.N(pause/2), b.options.Patience
+		wait := max(pause/2, min(v.after, maxRetryAfter)) + rand.N(pause/2)
+		retryTimeout := b.options.Patience
 		if b.answered.Load() {
 			retryTimeout = b.options.Outage
 		}

@@ -19,7 +19,8 @@ const leftoverAge = time.Hour
 // because they lacked delete permission.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.withShortRetries()
-	name, body := backup.CheckAt+rand.Text(), []byte("roundtable was here: "+rand.Text())
+	name := backup.CheckAt + rand.Text()
+	body := []byte("roundtable was here: " + rand.Text())
 	if err := quick.Put(ctx, name, body); err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (p *envParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 
 // statement reads one assignment, or something that has no effect.
 func (p *envParser) statement() error {
-	if skip := filler.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
+	if skip := filler.FindString(p.rest); p.take("\n") || (skip != "" && p.take(skip)) {
 		return nil
 	}
 	m := assignmentStart.FindStringSubmatch(p.rest)
@@ -83,12 +83,14 @@ func (p *envParser) statement() error {
 	var value string
 	var err error
 	before := len(p.rest)
-	if p.skipBlanks(); len(p.rest) == before || !strings.HasPrefix(p.rest, "#") {
+	p.skipBlanks()
+	if len(p.rest) == before || !strings.HasPrefix(p.rest, "#") {
 		if value, err = p.value(); err != nil {
 			return err
 		}
 	}
-	if p.skipBlanks(); !nextStatement.MatchString(p.rest) && !strings.HasPrefix(p.rest, "\\\n") {
+	p.skipBlanks()
+	if !nextStatement.MatchString(p.rest) && !strings.HasPrefix(p.rest, "\\\n") {
 		return errUnquotedSpace
 	}
 	if strings.ContainsAny(value, "\x00\n") || len(value) > maxEnv {
@@ -111,18 +113,20 @@ func (p *envParser) value() (string, error) {
 			}
 			break
 		}
-		c, length := p.rest[0], 1
+		c := p.rest[0]
+		length := 1
 		switch {
 		case c == quote:
 			quote = 0
 		case quote == '\'':
 			b.WriteByte(c)
-		case quote == 0 && (c == ' ' || c == '\t' || c == ';' && separator.MatchString(p.rest)):
+		case quote == 0 && (c == ' ' || c == '\t' || (c == ';' && separator.MatchString(p.rest))):
 			return b.String(), nil
 		case quote == 0 && (c == '\'' || c == '"'):
 			quote = c
 		case c == '\\' && len(p.rest) > 1 && (quote == 0 || strings.IndexByte("$`\"\\\n", p.rest[1]) >= 0):
-			if length = 2; p.rest[1] != '\n' {
+			length = 2
+			if p.rest[1] != '\n' {
 				b.WriteByte(p.rest[1])
 			}
 		case c == '$' || c == '`':
@@ -154,7 +158,7 @@ func (p *envParser) expand(quoted bool) (string, error) {
 	if !quoted {
 		special += `'"`
 	}
-	if !p.take("$") || p.rest != "" && strings.IndexByte(special, p.rest[0]) >= 0 {
+	if !p.take("$") || (p.rest != "" && strings.IndexByte(special, p.rest[0]) >= 0) {
 		return "", errExpansion
 	}
 	return "$", nil
@@ -165,7 +169,8 @@ func (p *envParser) lookUp(name string) *string {
 	value, set := os.LookupEnv(name)
 	for _, pair := range p.env {
 		if v, found := strings.CutPrefix(pair, name+"="); found {
-			value, set = v, true
+			value = v
+			set = true
 		}
 	}
 	if !set {

@@ -72,7 +72,7 @@ func openFolder(u *url.URL, root string, o Options) (*folder, error) {
 }
 
 func folderOf(u *url.URL) (string, error) {
-	if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || filepath.Clean(u.Path) == "/" {
+	if (u.Host != "" && u.Host != "localhost") || !filepath.IsAbs(u.Path) || filepath.Clean(u.Path) == "/" {
 		return "", errors.New("use file:///folder, with three slashes")
 	}
 	return filepath.Clean(u.Path), nil
@@ -304,7 +304,7 @@ func (f *folder) walk(ctx context.Context, dir, prefix string, visit func(string
 		}
 	}
 	// Either no object has this prefix, or the folder was just deleted.
-	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) && dir != "" {
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) || (errors.Is(err, syscall.ENOTDIR) && dir != "") {
 		return nil
 	}
 	return err
@@ -359,7 +359,7 @@ func (f *folder) sweep() {
 		if err == nil && info.Mode().IsRegular() {
 			err = file.TryLock(fsutil.Exclusive)
 			supportsLocks := err == nil || errors.Is(err, fsutil.ErrLocked)
-			if err == nil || !supportsLocks && time.Since(info.ModTime()) > abandonedAge {
+			if err == nil || (!supportsLocks && time.Since(info.ModTime()) > abandonedAge) {
 				_ = os.Remove(path)
 			}
 		}

@@ -23,7 +23,8 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 	anonymous, _ := strconv.ParseBool(q.Get("anonymous"))
 	endpoint := q.Get("endpoint")
 	if endpoint == "" {
-		if endpoint = env.get("STORAGE_EMULATOR_HOST"); endpoint != "" && !strings.Contains(endpoint, "://") {
+		endpoint = env.get("STORAGE_EMULATOR_HOST")
+		if endpoint != "" && !strings.Contains(endpoint, "://") {
 			endpoint = "http://" + endpoint
 		}
 	}

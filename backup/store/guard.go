@@ -144,7 +144,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 	delays := backoff.Backoff{First: firstRetryDelay / 4, Max: maxRetryDelay / 4}
 	for pause := delays.Next(); pause < delays.Max; pause = delays.Next() {
 		existing, err := b.versions(ctx, name)
-		if err != nil || len(existing) == 1 && existing[0] == own {
+		if err != nil || (len(existing) == 1 && existing[0] == own) {
 			return err
 		}
 		if len(existing) == 0 || existing[len(existing)-1] != own {

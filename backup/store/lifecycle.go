@@ -62,9 +62,11 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lifecycleTimeout)
 	defer cancel()
-	ours, loss := []string{""}, "can make block files unavailable"
+	ours := []string{""}
+	loss := "can make block files unavailable"
 	if prefix == "" {
-		ours, loss = backupObjects, "endangers all backups, since new ones share objects with old ones"
+		ours = backupObjects
+		loss = "endangers all backups, since new ones share objects with old ones"
 	}
 	prefix = c.prefix + prefix
 	deleted := ""

@@ -12,7 +12,8 @@ import (
 
 // versioned looks for versions in a listing, because the Blob API does not expose the account's setting.
 func (b azureBucket) versioned(ctx context.Context, prefix, deleted string) (bool, error) {
-	prefix, size := cmp.Or(deleted, prefix), int32(pageSize)
+	prefix = cmp.Or(deleted, prefix)
+	size := int32(pageSize)
 	out, err := b.container.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{
 		Prefix: &prefix, MaxResults: &size, Include: container.ListBlobsInclude{Versions: true},
 	}).NextPage(ctx)

@@ -55,7 +55,8 @@ var onlineClasses = []types.TransitionStorageClass{
 }
 
 func s3Expiries(name string, r types.LifecycleRule) (rules []lifecycleRule) {
-	action, filter := value(r.NoncurrentVersionExpiration), value(r.Filter)
+	action := value(r.NoncurrentVersionExpiration)
+	filter := value(r.Filter)
 	and := value(filter.And)
 	tagged := filter.Tag != nil || len(and.Tags) > 0 // our objects have no tags
 	selective := value(filter.ObjectSizeGreaterThan) > 0 || value(filter.ObjectSizeLessThan) > 0 ||

@@ -32,7 +32,9 @@ func Mask(raw string) string {
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u
-	shown.User, shown.RawQuery, shown.Fragment = nil, "", ""
+	shown.User = nil
+	shown.RawQuery = ""
+	shown.Fragment = ""
 	s := shown.String()
 	q := u.Query()
 	var parts []string

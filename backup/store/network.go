@@ -66,7 +66,7 @@ func diagnoseStatus(code int) diagnosis {
 // for any signature to be valid.
 func (t *transport) blameClockSkew(v diagnosis) diagnosis {
 	skew := time.Duration(t.skew.Load())
-	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {
+	if skew.Abs() < maxSkew || (v.code != Credentials && v.code != Permission && v.code != Clock) {
 		return v
 	}
 	direction := "ahead of"

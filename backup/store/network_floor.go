@@ -45,14 +45,20 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 		return now.Sub(at) > max(floorPeriod, 2*w.last.rtt)
 	})
 	if len(f.active) == 0 { // after a pause, nothing is known about the link
-		f.active, f.began, f.bytes, f.gain, f.rate = map[*window]time.Time{}, now, 0, 0, 0
+		f.active = map[*window]time.Time{}
+		f.began = now
+		f.bytes = 0
+		f.gain = 0
+		f.rate = 0
 	}
 	f.active[w] = now
 	f.bytes += delivered
 	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.rtt) {
 		smallest := float64(len(f.active)*minWindow*w.last.segment) / w.last.rtt.Seconds()
 		f.endPeriod(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
-		f.began, f.bytes, f.rtt = now, 0, w.last.rtt
+		f.began = now
+		f.bytes = 0
+		f.rtt = w.last.rtt
 	}
 	rtt := f.rtt
 	if f.gain == drainGain {
@@ -66,15 +72,19 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 func (f *floor) endPeriod(needed bool, rate, smallest float64) {
 	switch {
 	case !needed: // remember the rate for the few periods that it takes to notice a delay
-		f.gain, f.rate = 0, max(rate, f.rate*drainGain)
+		f.gain = 0
+		f.rate = max(rate, f.rate*drainGain)
 	case f.gain == 0:
-		f.gain, f.rate = drainGain, max(rate, f.rate*drainGain)
+		f.gain = drainGain
+		f.rate = max(rate, f.rate*drainGain)
 	case f.gain == probeGain && rate > 1.1*f.rate:
 		f.rate = rate
 	case f.gain == drainGain && (rate < 0.95*f.rate || rate < 2*smallest):
-		f.gain, f.rate = probeGain, max(rate, min(f.rate, rate/drainGain))
+		f.gain = probeGain
+		f.rate = max(rate, min(f.rate, rate/drainGain))
 	default:
-		f.gain, f.rate = drainGain, rate
+		f.gain = drainGain
+		f.rate = rate
 	}
 }
 

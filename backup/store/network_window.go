@@ -55,7 +55,8 @@ func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
 
 // update ends a round, and sizes the window from that round's throughput.
 func (w *window) update(f flow) {
-	elapsed, delivered := f.at.Sub(w.last.at), f.bytes-w.last.bytes
+	elapsed := f.at.Sub(w.last.at)
+	delivered := f.bytes - w.last.bytes
 	w.last = f
 	if w.floor == nil || f.rtt == 0 || f.minRTT == 0 {
 		return
@@ -76,7 +77,8 @@ func (w *window) update(f flow) {
 	if delivered > uint64(f.segment) { // bulk data, not just a request or response
 		least = max(least, w.floor.minSize(w, delivered))
 	}
-	if w.delayed++; queue <= queueTarget {
+	w.delayed++
+	if queue <= queueTarget {
 		w.delayed = 0
 	}
 	switch {
@@ -84,9 +86,11 @@ func (w *window) update(f flow) {
 		w.shrunk = false
 	case queue > queueTarget && w.rate < previous/4: // the store has paused, as it does before an object's first byte
 	case w.delayed > persistentRounds && w.lowest:
-		w.delayed, w.ambientRTT = 0, base+queueTarget
+		w.delayed = 0
+		w.ambientRTT = base + queueTarget
 	case queue > queueTarget: // drain the queue completely, or its delay would inflate the base RTT
-		w.shrunk, w.settled = true, true
+		w.shrunk = true
+		w.settled = true
 		w.size = min(w.size, bytesIn(base))
 		w.lowest = w.size <= least
 	case w.settled:
@@ -108,7 +112,8 @@ func (w *window) base(f flow) time.Duration {
 		w.shortest[0] = f.rtt
 	}
 	if f.at.Sub(w.period) > baseAge {
-		w.shortest, w.period = [2]time.Duration{f.rtt, w.shortest[0]}, f.at
+		w.shortest = [2]time.Duration{f.rtt, w.shortest[0]}
+		w.period = f.at
 		w.ambientRTT = max(w.ambientRTT-queueTarget, 0)
 	}
 	w.shortest[0] = min(w.shortest[0], f.rtt)

@@ -107,7 +107,7 @@ func checkEndpoint(endpoint string) error {
 	}
 	u, err := url.Parse(endpoint)
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	case err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https"):
 		return errors.New("the endpoint must be http://host:port or https://host")
 	case u.User != nil:
 		return errors.New("credentials do not belong in the endpoint")
