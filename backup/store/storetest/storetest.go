@@ -73,7 +73,8 @@ func names(t *testing.T, s backup.Store, prefix string) []string {
 
 func wholeObjects(t *testing.T, s backup.Store) {
 	for i, size := range []int{0, 1, 4095, 100_000, 1 << 20, 17<<20 + 3} {
-		name, body := fmt.Sprintf("packs/backup-1/%06d", i), noise(uint64(i), size)
+		name := fmt.Sprintf("packs/backup-1/%06d", i)
+		body := noise(uint64(i), size)
 		put(t, s, name, body)
 		expectBody(t, s, name, body)
 	}
@@ -220,7 +221,8 @@ func concurrentUse(t *testing.T, s backup.Store) {
 	for w := range 8 {
 		group.Go(func() {
 			for i := range 6 {
-				name, body := fmt.Sprintf("packs/w%d/%d", w, i), noise(uint64(w*10+i), 50_000*(i+1))
+				name := fmt.Sprintf("packs/w%d/%d", w, i)
+				body := noise(uint64(w*10+i), 50_000*(i+1))
 				if err := s.Put(t.Context(), name, body); err != nil {
 					t.Error(err)
 					return
@@ -256,7 +258,8 @@ func canceledContext(t *testing.T, s backup.Store) {
 	}
 	shown := 0
 	for _, err := range s.List(ctx, "") {
-		if shown++; !errors.Is(err, context.Canceled) {
+		shown++
+		if !errors.Is(err, context.Canceled) {
 			t.Errorf("list: %v", err)
 		}
 	}
