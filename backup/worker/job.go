@@ -130,7 +130,7 @@ func (f *Failure) Is(target error) bool {
 // As converts the failure to a *backup.Damage, if it was one.
 func (f *Failure) As(target any) bool {
 	d, ok := target.(**backup.Damage)
-	if !ok || f.Code != CodeDamaged && f.Code != CodeExchanged {
+	if !ok || (f.Code != CodeDamaged && f.Code != CodeExchanged) {
 		return false
 	}
 	*d = &backup.Damage{Backup: f.Backup, Objects: f.Objects, Files: f.Files, Err: errors.New(f.Text)}

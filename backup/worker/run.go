@@ -245,7 +245,10 @@ func failure(err error) *Failure {
 	f = &Failure{Text: err.Error(), Hint: store.Hint(err), Code: string(store.CodeOf(err))}
 	var d *backup.Damage
 	if errors.As(err, &d) {
-		f.Code, f.Objects, f.Files, f.Backup = CodeDamaged, d.Objects, d.Files, d.Backup
+		f.Code = CodeDamaged
+		f.Objects = d.Objects
+		f.Files = d.Files
+		f.Backup = d.Backup
 		if !errors.Is(err, backup.ErrExchanged) {
 			return f
 		}
@@ -263,9 +266,11 @@ func failure(err error) *Failure {
 	switch {
 	case f.Code != "":
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		f.Code, f.Hint = string(store.NoSpace), "free up some disk space"
+		f.Code = string(store.NoSpace)
+		f.Hint = "free up some disk space"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		f.Code, f.Hint = string(store.Permission), "check the permissions of the user that runs roundtable"
+		f.Code = string(store.Permission)
+		f.Hint = "check the permissions of the user that runs roundtable"
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		f.Code = "ended"
 	default:
