@@ -14,7 +14,8 @@ const clock = "15:04:05 UTC"
 
 // Span formats a period in UTC. The date appears only once if both ends share it.
 func Span(since, until int64) string {
-	from, to := time.UnixMilli(since).UTC(), time.UnixMilli(until).UTC()
+	from := time.UnixMilli(since).UTC()
+	to := time.UnixMilli(until).UTC()
 	end := to.Format(clock)
 	if from.YearDay() != to.YearDay() || from.Year() != to.Year() {
 		end = UTC(until)
