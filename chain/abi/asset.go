@@ -37,7 +37,8 @@ func appendAsset(dst []byte, amount int64, symbol uint64) []byte {
 		dst = append(dst, '-')
 	}
 	var buffer [20]byte
-	digits, precision := strconv.AppendUint(buffer[:0], magnitude(amount), 10), int(symbol&0xff)
+	digits := strconv.AppendUint(buffer[:0], magnitude(amount), 10)
+	precision := int(symbol & 0xff)
 	whole := max(len(digits)-precision, 0)
 	if whole == 0 {
 		dst = append(dst, '0')

@@ -58,7 +58,8 @@ func (c compiler) structure(d structDef) node {
 		typ, extension := strings.CutSuffix(d.Fields[i].Type, "$")
 		canEnd = canEnd && extension
 		n.fields[i] = newField(d.Fields[i].Name, c.resolve(typ))
-		n.fields[i].extension, n.fields[i].canEnd = extension, canEnd
+		n.fields[i].extension = extension
+		n.fields[i].canEnd = canEnd
 	}
 	return n
 }
@@ -92,7 +93,8 @@ func (c compiler) resolve(typ string) *node {
 			return outermost
 		}
 		*link = wrapper
-		typ, link = inner, &wrapper.elem
+		typ = inner
+		link = &wrapper.elem
 	}
 	return &node{err: errDepth}
 }
@@ -114,7 +116,8 @@ func cutSuffix(typ string) (inner string, wrapper *node) {
 }
 
 func (c compiler) named(name string) *node {
-	own, standard := c[name], builtIn[name]
+	own := c[name]
+	standard := builtIn[name]
 	switch {
 	case own != nil && (standard == nil || name == "bitset"): // older contracts were free to use this name
 		return own

@@ -105,7 +105,7 @@ func (d *decoder) fields(n *node, depth, start int) {
 	}
 	for i := range n.fields {
 		f := &n.fields[i]
-		if d.err != nil || f.canEnd && len(d.data) == 0 {
+		if d.err != nil || (f.canEnd && len(d.data) == 0) {
 			return
 		}
 		if f.typ.kind == kindExtension && len(d.data) == 0 {
@@ -162,7 +162,8 @@ func (d *decoder) scalar(n *node) {
 func (d *decoder) integer(n *node) {
 	switch {
 	case n.size == 16:
-		low, high := d.uint(8), d.uint(8)
+		low := d.uint(8)
+		high := d.uint(8)
 		d.out = appendInt128(d.out, high, low, n.kind == kindInt)
 	case n.kind == kindUint:
 		d.out = appendInteger(d.out, d.uint(n.size), false)

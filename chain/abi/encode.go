@@ -17,7 +17,8 @@ type encoder struct {
 }
 
 func (e *encoder) spend(work int) error {
-	if e.budget -= work; e.budget < 0 {
+	e.budget -= work
+	if e.budget < 0 {
 		return errTooLarge
 	}
 	return nil
@@ -190,8 +191,8 @@ func packScalar(dst []byte, n *node, v *value) ([]byte, error) {
 	}
 	// Like cleos, accept a boolean or whole number for a string. Fractions are rejected, since cleos would reformat
 	// them.
-	isWord := v.form == formBoolean || v.form == formNumber && !strings.ContainsAny(v.text, ".eE")
-	if err := v.expect(formString); err != nil && (!isWord || n.kind != kindString && n.kind != kindName) {
+	isWord := v.form == formBoolean || (v.form == formNumber && !strings.ContainsAny(v.text, ".eE"))
+	if err := v.expect(formString); err != nil && (!isWord || (n.kind != kindString && n.kind != kindName)) {
 		return nil, err
 	}
 	return packText(dst, n, v.text)

@@ -96,7 +96,8 @@ func (c firehoseCompiler) lookup(name string) resolvedName {
 		m.object = m.structure
 	}
 	var differs bool
-	if m.standard, differs = firehoseTypes[name]; !differs {
+	m.standard, differs = firehoseTypes[name]
+	if !differs {
 		m.standard = builtIn[name]
 	}
 	return m
@@ -144,7 +145,8 @@ func (c firehoseCompiler) resolve(typ string) *node {
 	var outermost *node
 	link := &outermost
 	wrap := func(suffix string, k kind) (found bool) {
-		if typ, found = strings.CutSuffix(typ, suffix); found {
+		typ, found = strings.CutSuffix(typ, suffix)
+		if found {
 			*link = &node{kind: k}
 			link = &(*link).elem
 		}

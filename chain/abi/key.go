@@ -89,7 +89,8 @@ func (f *keyFormat) appendText(dst []byte, r *reader, maxSize int) []byte {
 	}
 	suffix := schemes[scheme]
 	if scheme == schemeK1 && f.legacy != "" {
-		dst, suffix = append(dst, f.legacy...), ""
+		dst = append(dst, f.legacy...)
+		suffix = ""
 	} else {
 		dst = append(append(append(dst, f.prefix...), suffix...), '_')
 	}
@@ -112,7 +113,8 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 		return nil, hint.New("has an invalid checksum", "a character may be mistyped or missing")
 	}
 	r := reader{data: content}
-	if f.content(&r, uint64(scheme), maxKeySize); r.err != nil || len(r.data) > 0 {
+	f.content(&r, uint64(scheme), maxKeySize)
+	if r.err != nil || len(r.data) > 0 {
 		return nil, fmt.Errorf("has the wrong length for %s", f.expected)
 	}
 	return append(append(dst, byte(scheme)), content...), nil

@@ -54,7 +54,7 @@ func (r *reader) varuint() uint64 {
 	switch {
 	case n == 0:
 		r.fail(errShort)
-	case n < 0 || !r.wide && (n > binary.MaxVarintLen32 || v > math.MaxUint32):
+	case n < 0 || (!r.wide && (n > binary.MaxVarintLen32 || v > math.MaxUint32)):
 		r.fail(errVarint)
 	default:
 		r.data = r.data[n:]
