@@ -40,7 +40,9 @@ func (w *Jumps) Look() time.Duration {
 	wall, boot := w.read()
 	jump := (wall - w.wall) - (boot - w.boot)
 	first := !w.initialized
-	w.wall, w.boot, w.initialized = wall, boot, true
+	w.wall = wall
+	w.boot = boot
+	w.initialized = true
 	if first || jump.Abs() <= MaxJump {
 		return 0
 	}
