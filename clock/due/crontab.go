@@ -57,7 +57,8 @@ func parseCron(expr string) (crontab, error) {
 			continue
 		}
 		singleField := slices.Repeat([]string{"*"}, len(fieldExprs))
-		if singleField[i] = text; !gronx.IsValid(strings.Join(singleField, " ")) {
+		singleField[i] = text
+		if !gronx.IsValid(strings.Join(singleField, " ")) {
 			return c, fmt.Errorf("cron %q has an invalid field: %q", expr, text)
 		}
 		c.matches[i] = func(t time.Time) bool {
@@ -78,10 +79,13 @@ func (f cronField) parse(list string) (set uint64, ok bool) {
 	for item := range strings.SplitSeq(list, ",") {
 		span, stepText, stepped := strings.Cut(item, "/")
 		firstText, lastText, ranged := strings.Cut(span, "-")
-		first, last, step := f.value(firstText), f.value(lastText), 1
+		first := f.value(firstText)
+		last := f.value(lastText)
+		step := 1
 		switch {
 		case span == "*":
-			first, last = f.low, f.high
+			first = f.low
+			last = f.high
 		case !ranged && stepped && isWeekday:
 			last = max(first, saturday)
 		case !ranged && stepped:
