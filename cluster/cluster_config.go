@@ -70,7 +70,10 @@ type Config struct {
 func (c Config) Isolated() Config {
 	const anyLocalPort = "127.0.0.1:0"
 	c.Dir, c.Stores, c.Found, c.Join = "", MemoryStores(), false, nil
-	c.RaftBind, c.RaftAdvertise, c.GossipBind, c.GossipAdvertise = anyLocalPort, "", anyLocalPort, ""
+	c.RaftBind = anyLocalPort
+	c.RaftAdvertise = ""
+	c.GossipBind = anyLocalPort
+	c.GossipAdvertise = ""
 	_ = c.Stores.Stable.Set(groupKey, []byte("isolated")) // a write to memory never fails
 	return c
 }

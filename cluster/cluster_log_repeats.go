@@ -44,7 +44,8 @@ func (r *logLimiter) due(text string) int {
 		return 0
 	}
 	count := k.count
-	k.logged, k.count = time.Now(), 0
+	k.logged = time.Now()
+	k.count = 0
 	return count
 }
 

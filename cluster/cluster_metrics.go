@@ -71,7 +71,8 @@ func (c *Cluster) Raft() RaftStatus {
 	if d, ok := c.lastContact(); ok {
 		s.LastContactMs = d.Milliseconds()
 	}
-	nodes, now := c.gossip.snapshot(), c.cfg.Now()
+	nodes := c.gossip.snapshot()
+	now := c.cfg.Now()
 	for _, p := range c.servers() {
 		id := string(p.ID)
 		n := nodes[id]
@@ -79,7 +80,8 @@ func (c *Cluster) Raft() RaftStatus {
 		alive := n.Alive && now.Sub(n.Seen) < maxReportAge
 		peer := RaftPeer{ID: id, Address: string(p.Address), Suffrage: strings.ToLower(p.Suffrage.String()), Alive: alive, AppliedIndex: n.Applied}
 		if id == c.cfg.ID {
-			peer.Alive, peer.AppliedIndex = true, s.AppliedIndex
+			peer.Alive = true
+			peer.AppliedIndex = s.AppliedIndex
 		}
 		if !peer.Alive {
 			peer.Trouble = c.gossip.joinError(id)

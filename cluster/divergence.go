@@ -184,5 +184,5 @@ func (c *Cluster) FollowedBy(id string) bool {
 	stored := c.transport.stored[raft.ServerID(id)]
 	c.transport.mu.Unlock()
 	entry, ok := c.check.entry(stored.Index)
-	return id == c.cfg.ID || ok && entry.Term == stored.Term && stored.Term == c.raft.CurrentTerm()
+	return id == c.cfg.ID || (ok && entry.Term == stored.Term && stored.Term == c.raft.CurrentTerm())
 }

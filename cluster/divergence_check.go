@@ -64,13 +64,14 @@ func (h *historyCheck) committed() (p position) {
 
 // excludes reports whether two positions cannot be in the same log, given that terms never decrease.
 func (p position) excludes(other position) bool {
-	return other.Index <= p.Index && other.Term > p.Term || other.Index >= p.Index && other.Term < p.Term
+	return (other.Index <= p.Index && other.Term > p.Term) || (other.Index >= p.Index && other.Term < p.Term)
 }
 
 // conflict describes how a request contradicts this member's log, or returns "". The request's term must not be
 // stale: a deposed leader may lack committed entries.
 func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed position) string {
-	sent, last := requestStamp(req), h.lastEntry()
+	sent := requestStamp(req)
+	last := h.lastEntry()
 	leader := decodeStamp(last.Extensions).process
 	if last.Term == req.Term && leader != 0 && sent.process != 0 && leader != sent.process {
 		return fmt.Sprintf("term %d had two leaders", req.Term)
@@ -110,7 +111,8 @@ func (h *historyCheck) snapshotConflict(data []byte, at, committed position) str
 		return "" // raft reports it
 	}
 	own := h.committedState()
-	from, to := max(historyStart(own), historyStart(theirs)), min(own.Index, theirs.Index)
+	from := max(historyStart(own), historyStart(theirs))
+	to := min(own.Index, theirs.Index)
 	if !slices.Equal(startTimes(own, from, to), startTimes(theirs, from, to)) {
 		return fmt.Sprintf("the states differ before entry %d", to)
 	}

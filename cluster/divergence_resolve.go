@@ -56,7 +56,7 @@ func (c *Cluster) hasWon(r rival) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, concedeTimeout)
 	defer cancel()
 	index, err := c.askMember(ctx, r.id, r.address, request{Op: opBarrier})
-	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
+	return err == nil && (index > c.check.commitIndex() || (c.Barrier(ctx) != nil && c.ctx.Err() == nil))
 }
 
 // concede records in the rival's log that this member's history is being abandoned, and marks our log to be set aside.
@@ -104,7 +104,7 @@ func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error
 // unresolvedRival returns a rival if this member has no other leader to follow; otherwise "".
 func (c *Cluster) unresolvedRival() string {
 	list := c.rivals.list()
-	if leader, _ := c.Leader(); len(list) == 0 || leader != "" && !c.rivals.has(leader) {
+	if leader, _ := c.Leader(); len(list) == 0 || (leader != "" && !c.rivals.has(leader)) {
 		return ""
 	}
 	return list[0].id

@@ -44,7 +44,8 @@ func (c *Cluster) watchLeader() {
 				wait = clock.NextTick(c.transport.pace)
 			}
 			timer.Reset(wait)
-			due, hung = timer.C, c.hungMotions
+			due = timer.C
+			hung = c.hungMotions
 		}
 		select {
 		case <-c.ctx.Done():
@@ -72,7 +73,8 @@ func (c *Cluster) pollVoters(m motion) {
 	}
 	asked, voters := c.electorate(leader.id)
 	answers := make(chan answer, len(asked))
-	replies, pending := map[string]motionReply{}, map[string]bool{}
+	replies := map[string]motionReply{}
+	pending := map[string]bool{}
 	pollTimer := time.NewTimer(0)
 	defer pollTimer.Stop()
 	for e := c.voterState(); e.supports(m); e = c.voterState() {
@@ -92,7 +94,8 @@ func (c *Cluster) pollVoters(m motion) {
 		case <-pollTimer.C:
 			pollTimer.Reset(voterPollInterval)
 			if own := c.evaluateMotion(m); canNominateAtOnce(own, len(asked), voters) && !pending[asked[0]] {
-				if replies[asked[0]], _ = c.sendMotion(asked[0], m.asNomination(own.Log)); replies[asked[0]].Stood {
+				replies[asked[0]], _ = c.sendMotion(asked[0], m.asNomination(own.Log))
+				if replies[asked[0]].Stood {
 					c.awaitElection(m.Term, replies[asked[0]], voters)
 					return
 				}
@@ -163,7 +166,8 @@ func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool)
 // handleMotion answers a holder's motion, and starts an election if nominated.
 func (c *Cluster) handleMotion(holder string, m motion) motionReply {
 	s := c.evaluateMotion(m)
-	if s.Stood = s.isNominatedBy(m) && c.becomeCandidate(m.Term); s.Stood {
+	s.Stood = s.isNominatedBy(m) && c.becomeCandidate(m.Term)
+	if s.Stood {
 		reason := "the leader is silent"
 		if m.HungAt > 0 {
 			reason = "the leader's disk hangs"

@@ -26,7 +26,8 @@ func (c *Cluster) backOffElections() {
 		if leader, _ := c.raft.LeaderWithID(); leader != "" {
 			lastTermWithLeader = term
 		}
-		conf, want := c.raft.ReloadableConfig(), planElectionTimeout(c.cfg.Election, term, lastTermWithLeader)
+		conf := c.raft.ReloadableConfig()
+		want := planElectionTimeout(c.cfg.Election, term, lastTermWithLeader)
 		if conf.HeartbeatTimeout == infiniteTimeout || conf.ElectionTimeout == want {
 			continue
 		}

@@ -84,7 +84,8 @@ func (l *leadership) refresh() {
 	if state := l.node.State(); id != "" && state != raft.Candidate && l.node.CurrentTerm() == term {
 		l.newest.Store(&leaderTerm{s.leader, term})
 		if state == raft.Leader {
-			s.leading, s.term = true, term
+			s.leading = true
+			s.term = term
 		}
 	}
 	l.set(s)
@@ -94,7 +95,8 @@ func (l *leadership) set(s leaderState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.steppedDown.Load() {
-		s.leading, s.term = false, 0
+		s.leading = false
+		s.term = 0
 	}
 	old := l.now.Load()
 	if s == old {
@@ -285,7 +287,8 @@ func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
 		if to == "" && before != "" && s.leader != before {
 			return 0, nil // the leadership has already moved
 		}
-		switch before = s.leader; {
+		before = s.leader
+		switch {
 		case to == before && s.leading:
 			return 0, c.barrier(ctx) // already the leader: just confirm it
 		case to == before:

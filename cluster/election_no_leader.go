@@ -16,11 +16,13 @@ const (
 // diagnoseNoLeader waits until there has been no leader for a while, then checks if the others reject this member. A
 // member that was removed while down, or belongs to another group, would otherwise wait forever without an explanation.
 func (c *Cluster) diagnoseNoLeader() {
-	since, logged := time.Now(), ""
+	since := time.Now()
+	logged := ""
 	for {
 		s, changed := c.leadership.now.Watch()
 		if s.leader != "" {
-			since, logged = time.Now(), ""
+			since = time.Now()
+			logged = ""
 			c.removed.Store(false) // this member was invited again
 		}
 		if time.Since(since) >= noLeaderTimeout {

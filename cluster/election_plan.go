@@ -47,13 +47,13 @@ type voterState struct {
 // supports reports whether this member's own observations confirm the motion. An entry beyond HungAt shows that the
 // leader's disk works again.
 func (e voterState) supports(m motion) bool {
-	return e.term == m.Term && (e.leaderSilent || m.HungAt > 0 && e.log.Index <= m.HungAt)
+	return e.term == m.Term && (e.leaderSilent || (m.HungAt > 0 && e.log.Index <= m.HungAt))
 }
 
 // replyTo returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
 // leader's disk hangs, all disks may be hanging, so each member must prove that its own works.
 func (e voterState) replyTo(m motion) motionReply {
-	if !e.supports(m) || !e.votes || e.diskHung || m.HungAt > 0 && !e.diskWorks || e.state == raft.Leader {
+	if !e.supports(m) || !e.votes || e.diskHung || (m.HungAt > 0 && !e.diskWorks) || e.state == raft.Leader {
 		return motionReply{}
 	}
 	return motionReply{Agrees: true, Log: e.log}

@@ -28,7 +28,7 @@ func (c *Cluster) stepAside(ctx context.Context, nodes map[string]Node) {
 		return
 	}
 	for _, s := range c.otherVoters() {
-		if s.ID == *follower || !nodes[string(s.ID)].Alive || c.transferHere(ctx, string(s.ID)) != nil && ctx.Err() == nil {
+		if s.ID == *follower || !nodes[string(s.ID)].Alive || (c.transferHere(ctx, string(s.ID)) != nil && ctx.Err() == nil) {
 			continue
 		}
 		c.steppedAsideAt = time.Now()

@@ -147,8 +147,9 @@ func (g *gossip) readvertiseIfMoved(ctx context.Context) {
 	}
 	g.listMu.Lock()
 	defer g.listMu.Unlock()
-	from, to := g.address(), net.JoinHostPort(ip, strconv.Itoa(port))
-	if ctx.Err() != nil || from == to && g.listening {
+	from := g.address()
+	to := net.JoinHostPort(ip, strconv.Itoa(port))
+	if ctx.Err() != nil || (from == to && g.listening) {
 		return
 	}
 	g.log.Warn("gossip announces a new address", "from", from, "to", to)

@@ -64,12 +64,14 @@ func parseChunk(packet []byte) (c chunk, ok bool) {
 		return c, false
 	}
 	c.kind, c.sum = int(packet[1]), binary.BigEndian.Uint32(packet[2:])
-	c.index, c.count = int(packet[6]), int(packet[7])
+	c.index = int(packet[6])
+	c.count = int(packet[7])
 	start := chunkHeaderSize + int(packet[8])
 	if c.kind >= numDocuments || c.index >= c.count || start > len(packet) || len(packet)-start > chunkDataSize {
 		return c, false
 	}
-	c.sender, c.data = string(packet[chunkHeaderSize:start]), append([]byte{}, packet[start:]...)
+	c.sender = string(packet[chunkHeaderSize:start])
+	c.data = append([]byte{}, packet[start:]...)
 	return c, true
 }
 
@@ -88,6 +90,7 @@ func (a *assembly) add(c chunk) (d document, complete bool) {
 	if slices.ContainsFunc(a.chunks, func(data []byte) bool { return data == nil }) {
 		return d, false
 	}
-	d, *a = newDocument(bytes.Join(a.chunks, nil)), assembly{}
+	d = newDocument(bytes.Join(a.chunks, nil))
+	*a = assembly{}
 	return d, d.sum == c.sum
 }

@@ -90,10 +90,12 @@ func (g *gossip) sendHeartbeats(ctx context.Context) {
 // sendBeat sends a heartbeat to every manager that is not known to be gone, preceded by any unacknowledged documents.
 // An older manager gets this member's alerts only if legacyAlerts is set.
 func (g *gossip) sendBeat(legacyAlerts bool) {
-	b, alerts := g.beat(), g.ownAlerts()
+	b := g.beat()
+	alerts := g.ownAlerts()
 	g.mu.Lock()
 	report, isNew, recipients := g.peers[g.id].Report, g.unsent, g.recipients()
-	b.Leaving, g.unsent = g.leaving, false
+	b.Leaving = g.leaving
+	g.unsent = false
 	g.mu.Unlock()
 	if len(recipients) == 0 {
 		return
@@ -111,7 +113,9 @@ func (g *gossip) sendBeat(legacyAlerts bool) {
 		}
 		g.sendDocuments(&to, documents)
 		own := b
-		if own.Has, liveness.At = to.received[:], report.At; isNew {
+		own.Has = to.received[:]
+		liveness.At = report.At
+		if isNew {
 			own.Liveness = &liveness
 		}
 		g.sendJSON(&to.node, own)
@@ -184,8 +188,14 @@ func (g *gossip) receive(packet []byte) {
 	if n == nil {
 		return // unknown sender; memberlist will report it soon
 	}
-	n.Seen, n.Group, n.Applied, n.Stalled, n.Filling = now, b.Group, b.Applied, b.Stalled, b.Filling
-	n.stuck, n.leaving, n.Left = b.Stuck, b.Leaving, b.Leaving && !n.Alive
+	n.Seen = now
+	n.Group = b.Group
+	n.Applied = b.Applied
+	n.Stalled = b.Stalled
+	n.Filling = b.Filling
+	n.stuck = b.Stuck
+	n.leaving = b.Leaving
+	n.Left = b.Leaving && !n.Alive
 	g.queueClaim(claim{b.ID, b.Group, n.Raft})
 	if b.Has == nil {
 		g.receiveLegacy(n, b, now)
@@ -197,7 +207,8 @@ func (g *gossip) receive(packet []byte) {
 	clear(x.outdated[:])
 	g.recordAlerts(b.ID, x.alerts, now)
 	if b.Liveness != nil {
-		x.liveness, x.livenessAt = b.Liveness, now
+		x.liveness = b.Liveness
+		x.livenessAt = now
 		g.assembleReport(b.ID, x)
 	}
 }
@@ -253,7 +264,8 @@ func (g *gossip) assembleReport(id string, x *exchange) {
 // storeReport records a peer's report. The caller holds mu.
 func (g *gossip) storeReport(id string, r health.Report, seen time.Time) {
 	p := g.peers[id]
-	p.Report, p.Seen = r, seen
+	p.Report = r
+	p.Seen = seen
 	p.Report.Member = id
 	g.peers[id], g.cached = p, nil
 }

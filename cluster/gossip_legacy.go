@@ -20,7 +20,8 @@ func (g *gossip) sendLegacy(
 	to *memberlist.Node, b beat, withReport bool, report health.Report, withAlerts bool, alerts []health.Alert,
 ) {
 	own := b
-	if report.Told = nil; withReport { // older managers cannot read the notification log
+	report.Told = nil
+	if withReport { // older managers cannot read the notification log
 		own.Report = new(report.Shortened())
 	}
 	g.sendJSON(to, own)
@@ -45,7 +46,8 @@ func (g *gossip) receiveLegacy(n *Node, b beat, now time.Time) {
 	}
 	x := g.exchangeWith(n.ID)
 	// After a rollback, the heartbeat may arrive before the new process's metadata.
-	x.liveness, x.split = nil, n.split && b.Report.Incarnation == n.Incarnation
+	x.liveness = nil
+	x.split = n.split && b.Report.Incarnation == n.Incarnation
 	g.storeReport(n.ID, *b.Report, now)
 }
 

@@ -10,11 +10,22 @@ const textPending = "no details yet"
 
 // copyLiveness copies the heartbeat's fields. Add a field only if lease decisions need its latest value.
 func copyLiveness(to, from *health.Report) {
-	to.At, to.OffsetMs, to.Stalled, to.Leaving = from.At, from.OffsetMs, from.Stalled, from.Leaving
-	to.Node, to.Fit, to.Paused, to.Forked = from.Node, from.Fit, from.Paused, from.Forked
-	to.Chain, to.Head, to.LIB = from.Chain, from.Head, from.LIB
-	to.Signed, to.Confirmed, to.Foreign = from.Signed, from.Confirmed, from.Foreign
-	to.Epoch, to.LeaseEnd = from.Epoch, from.LeaseEnd
+	to.At = from.At
+	to.OffsetMs = from.OffsetMs
+	to.Stalled = from.Stalled
+	to.Leaving = from.Leaving
+	to.Node = from.Node
+	to.Fit = from.Fit
+	to.Paused = from.Paused
+	to.Forked = from.Forked
+	to.Chain = from.Chain
+	to.Head = from.Head
+	to.LIB = from.LIB
+	to.Signed = from.Signed
+	to.Confirmed = from.Confirmed
+	to.Foreign = from.Foreign
+	to.Epoch = from.Epoch
+	to.LeaseEnd = from.LeaseEnd
 	to.Stability.Unproven, to.Stability.Untried = from.Stability.Unproven, from.Stability.Untried
 }
 

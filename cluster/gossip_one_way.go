@@ -17,21 +17,28 @@ const (
 // watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own host
 // name again.
 func (c *Cluster) watchHearing() {
-	unheard, withLeader, leaderless := 0, 0, 0 // counts of checks since the last fresh heartbeat
+	// counts of checks since the last fresh heartbeat
+	unheard := 0
+	withLeader := 0
+	leaderless := 0
 	for clock.Sleep(c.ctx, hearingCheckInterval) == nil {
-		if c.gossip.hearsAnyone() || len(c.gossip.addresses()) == 0 && len(c.otherVoters()) == 0 {
-			unheard, withLeader, leaderless = 0, 0, 0
+		if c.gossip.hearsAnyone() || (len(c.gossip.addresses()) == 0 && len(c.otherVoters()) == 0) {
+			unheard = 0
+			withLeader = 0
+			leaderless = 0
 			c.noGossip.Store(false)
 			continue
 		}
 		// Having a leader proves that raft reaches the others. A brief election does not reset the count.
 		if leader, _ := c.Leader(); leader != "" && len(c.otherVoters()) > 0 {
-			withLeader, leaderless = withLeader+1, 0
+			withLeader++
+			leaderless = 0
 		} else if leaderless++; leaderless >= maxSilentChecks {
 			withLeader = 0
 		}
 		c.noGossip.Store(withLeader >= maxSilentChecks)
-		if unheard++; unheard%maxSilentChecks == 0 {
+		unheard++
+		if unheard%maxSilentChecks == 0 {
 			c.gossip.readvertiseIfMoved(c.ctx)
 		}
 	}

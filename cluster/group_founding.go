@@ -97,7 +97,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	founds = c.cfg.Found && (h.foundingInterrupted(c.cfg.ID) || !h.existing && h.group == "" && len(c.cfg.Join) == 0)
+	founds = c.cfg.Found && (h.foundingInterrupted(c.cfg.ID) || (!h.existing && h.group == "" && len(c.cfg.Join) == 0))
 	switch {
 	case founds:
 		if h.group == "" {
@@ -166,7 +166,8 @@ func (c *Cluster) foundOrJoin() {
 		}
 		action, why := planFound(c.cfg.ID, c.gossip.silentJoinAddresses(c.ctx), c.gossip.snapshot(), c.cfg.Now())
 		if c.streams.groupID() != "" {
-			action, why = giveUp, "this member was added to a group"
+			action = giveUp
+			why = "this member was added to a group"
 		}
 		if why != lastLogged {
 			lastLogged = why

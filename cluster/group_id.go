@@ -56,7 +56,7 @@ func supersedes(theirs, ours string) bool {
 	if !ok || !ourOK || origin != ourOrigin || theirs == ours {
 		return false
 	}
-	return n > m || n == m && n > 0 && theirs > ours
+	return n > m || (n == m && n > 0 && theirs > ours)
 }
 
 // ErrSuperseded means that the cluster was recovered without this member.

@@ -124,13 +124,16 @@ func (r *Recovery) read() error {
 	if err != nil {
 		return err
 	}
-	f.Unfinished, f.Filling = recovering != "", filling != ""
+	f.Unfinished = recovering != ""
+	f.Filling = filling != ""
 	meta, err := restoreNewest(m, r.stores.Snapshots)
 	if err != nil {
 		return err
 	}
 	f.Snapshot = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size}
-	f.Servers, f.LastIndex, f.LastTerm = meta.Configuration.Servers, meta.Index, meta.Term
+	f.Servers = meta.Configuration.Servers
+	f.LastIndex = meta.Index
+	f.LastTerm = meta.Term
 	last, err := r.stores.Log.LastIndex()
 	if err != nil {
 		return err
@@ -157,7 +160,8 @@ func (r *Recovery) read() error {
 			f.Servers = raft.DecodeConfiguration(l.Data).Servers
 		}
 		f.Unsure = append(f.Unsure, e)
-		f.LastIndex, f.LastTerm = l.Index, l.Term
+		f.LastIndex = l.Index
+		f.LastTerm = l.Term
 	}
 	f.State = m.view.Load()
 	if h := f.State.History; len(h) > 0 {

@@ -60,7 +60,8 @@ func (c *Cluster) stopIfSuperseded() {
 // checkClaim verifies a claim and reports whether it terminated this process. On error the claim is unproven, so this
 // member keeps running and checks it again.
 func (c *Cluster) checkClaim(cl claim, state *claimState) bool {
-	now, ours := time.Now(), c.streams.groupID()
+	now := time.Now()
+	ours := c.streams.groupID()
 	if now.Sub(state.checkedAt) < claimCheckInterval {
 		return false
 	}

@@ -72,7 +72,7 @@ func planMembership(in membershipInput) (change, bool) {
 	slices.Sort(ids)
 	for _, id := range ids {
 		n := in.nodes[id]
-		if !n.Alive || n.Raft == "" || in.removed[id] || n.Group != "" && n.Group != in.group || containsServer(servers, id) {
+		if !n.Alive || n.Raft == "" || in.removed[id] || (n.Group != "" && n.Group != in.group) || containsServer(servers, id) {
 			continue
 		}
 		if old, ok := serverAt(servers, n.Raft); ok {
@@ -123,7 +123,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 			!n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
-	case !n.Alive && (elapsed >= in.deadAfter || n.Left && elapsed >= in.leftAfter):
+	case !n.Alive && (elapsed >= in.deadAfter || (n.Left && elapsed >= in.leftAfter)):
 		if s.Suffrage != raft.Voter || in.safeWithout(id, minVoters) {
 			return change{remove, id, string(s.Address), fmt.Sprintf("unseen for %v", elapsed.Round(time.Second))}, true
 		}
@@ -167,13 +167,16 @@ func (in membershipInput) isInSwap(s raft.Server) bool {
 // seconds to notice a failure, during which one voter too many could be removed.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
-	return id == in.self || n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled
+	return id == in.self || (n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled)
 }
 
 // safeWithout reports whether the live voters are a quorum before and after the removal of a voter, and enough voters
 // remain.
 func (in membershipInput) safeWithout(id string, minRemaining int) bool {
-	voters, live, left, liveLeft := 0, 0, 0, 0
+	voters := 0
+	live := 0
+	left := 0
+	liveLeft := 0
 	for _, s := range in.servers {
 		if s.Suffrage != raft.Voter {
 			continue
@@ -263,7 +266,7 @@ func (c *Cluster) verifyAddresses(
 	failed := map[string]error{}
 	for id, n := range nodes {
 		s, listed := c.server(id)
-		if !n.Alive || n.Raft == "" || listed && string(s.Address) == n.Raft && s.Suffrage == raft.Voter {
+		if !n.Alive || n.Raft == "" || (listed && string(s.Address) == n.Raft && s.Suffrage == raft.Voter) {
 			continue
 		}
 		key := fmt.Sprint(id, " ", n.Raft, " ", n.Incarnation, " ", state.Admitted(id))
@@ -378,7 +381,8 @@ func (c *Cluster) changeMembership(ctx context.Context, ch change) error {
 	if ch.kind == resign {
 		return c.transferHere(ctx, "")
 	}
-	id, address := raft.ServerID(ch.id), raft.ServerAddress(ch.address)
+	id := raft.ServerID(ch.id)
+	address := raft.ServerAddress(ch.address)
 	return c.wait(ctx, func() raft.Future {
 		switch ch.kind {
 		case remove:

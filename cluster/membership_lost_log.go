@@ -69,7 +69,8 @@ func (c *Cluster) finishFilling() {
 func (c *Cluster) enableVoting() error {
 	c.filling.Store(false)
 	r := c.raft.ReloadableConfig()
-	r.HeartbeatTimeout, r.ElectionTimeout = c.cfg.Heartbeat, c.cfg.Election
+	r.HeartbeatTimeout = c.cfg.Heartbeat
+	r.ElectionTimeout = c.cfg.Election
 	if err := c.raft.ReloadConfig(r); err != nil {
 		return fmt.Errorf("cluster: raft's timeouts: %w", err)
 	}

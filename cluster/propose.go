@@ -87,7 +87,7 @@ func (c *Cluster) deliver(ctx context.Context, idempotent bool, try func(leaderS
 	var unknown error
 	for {
 		s, changed := c.leadership.now.Watch()
-		if s.leading || s.leader != "" && s.leader != c.cfg.ID {
+		if s.leading || (s.leader != "" && s.leader != c.cfg.ID) {
 			index, err := try(s)
 			switch {
 			case errors.Is(err, errNotAppended):

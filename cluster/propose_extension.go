@@ -56,7 +56,8 @@ func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 			poke(c.disk.writeNow) // test our own disk before calling for an election
 		}
 		m := motion{Term: c.raft.CurrentTerm()}
-		if m.HungAt = c.queryHungIndex(leader); m.HungAt == 0 {
+		m.HungAt = c.queryHungIndex(leader)
+		if m.HungAt == 0 {
 			continue
 		}
 		if clock.Sleep(ctx, time.Until(due)) != nil {

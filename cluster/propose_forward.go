@@ -158,7 +158,8 @@ func (c *Cluster) handleRequest(ctx context.Context, from string, req request) r
 	if errors.As(err, &resp.Refusal) {
 		return resp
 	}
-	resp.Code, resp.Text = "failed", err.Error()
+	resp.Code = "failed"
+	resp.Text = err.Error()
 	var u *outcomeError
 	if errors.As(err, &u) {
 		resp.Text = u.cause.Error()
@@ -328,7 +329,8 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 	if err != nil {
 		return nil, err
 	}
-	key, p := id+"@"+addr, &forwardPeer{conn: conn, waiting: map[uint64]chan response{}}
+	key := id + "@" + addr
+	p := &forwardPeer{conn: conn, waiting: map[uint64]chan response{}}
 	f.mu.Lock()
 	if other := f.peers[key]; other != nil && other.usable() {
 		f.mu.Unlock()

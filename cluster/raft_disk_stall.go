@@ -87,7 +87,8 @@ func (d *diskMonitor) resetIfFrozen(late time.Duration) {
 func (d *diskMonitor) writeCanary(ctx context.Context) {
 	written := d.watch.done.Load()
 	for {
-		start, writes := time.Now(), d.written.Load()
+		start := time.Now()
+		writes := d.written.Load()
 		d.began.Store(d.now().UnixNano())
 		err := d.canary()
 		if err != nil {
@@ -153,7 +154,8 @@ func (c *Cluster) replaceable(ctx context.Context) bool {
 	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() {
 		return true
 	}
-	others, peers := c.otherVoters(), c.Peers()
+	others := c.otherVoters()
+	peers := c.Peers()
 	needed := (len(others)+1)/2 + 1
 	var unheard []raft.Server
 	for _, s := range others {

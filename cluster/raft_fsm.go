@@ -53,7 +53,8 @@ func (m *machine) Apply(l *raft.Log) any {
 	e.Index = l.Index
 	next, result := m.view.Load().Apply(e)
 	m.view.Store(next)
-	if m.sinceSnapshot++; m.sinceSnapshot >= m.threshold {
+	m.sinceSnapshot++
+	if m.sinceSnapshot >= m.threshold {
 		m.sinceSnapshot = 0
 		poke(m.wanted)
 	}

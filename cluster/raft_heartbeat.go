@@ -31,5 +31,5 @@ func (t *transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 // keepsTermAndRole reports whether a heartbeat with this term leaves the member's term and role unchanged.
 func keepsTermAndRole(term uint64, node *raft.Raft) bool {
 	own := node.CurrentTerm()
-	return term < own || term == own && node.State() == raft.Follower
+	return term < own || (term == own && node.State() == raft.Follower)
 }

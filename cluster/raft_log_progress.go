@@ -23,7 +23,8 @@ type logProgress struct {
 // lagging adds an observation, and reports whether the log has been behind for longer than catchUpTimeout.
 func (p *logProgress) lagging(own, highest uint64, now time.Time) bool {
 	if own >= min(p.target, highest) {
-		p.target, p.since = highest, now
+		p.target = highest
+		p.since = now
 	}
 	return now.Sub(p.since) > catchUpTimeout
 }

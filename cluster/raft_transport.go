@@ -83,7 +83,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		return err
 	}
 	rest := *req
-	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = req.Entries[0].Index, req.Entries[0].Term, req.Entries[1:]
+	rest.PrevLogEntry = req.Entries[0].Index
+	rest.PrevLogTerm = req.Entries[0].Term
+	rest.Entries = req.Entries[1:]
 	return t.replicate(id, target, &rest, resp)
 }
 
@@ -112,7 +114,8 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 // paceHeartbeat waits until the next heartbeat to a follower is due: the first tick after its last one.
 func (t *transport) paceHeartbeat(id raft.ServerID) {
 	t.mu.Lock()
-	now, last := time.Now(), t.beats[id]
+	now := time.Now()
+	last := t.beats[id]
 	wait := max(0, last.Add(clock.UntilTick(last, t.pace)).Sub(now))
 	t.beats[id] = now.Add(wait)
 	t.mu.Unlock()

@@ -41,7 +41,8 @@ func (a *pendingStreams) enter(from net.Addr) (leave func(), err error) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.total--
-		if a.perHost[host]--; a.perHost[host] == 0 {
+		a.perHost[host]--
+		if a.perHost[host] == 0 {
 			delete(a.perHost, host)
 		}
 	}, nil

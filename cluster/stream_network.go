@@ -38,7 +38,8 @@ func (n realNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // dialer returns a dialer for addr. Between loopback addresses it uses the listening address as the source.
 func dialer(listenAddr, addr string) *net.Dialer {
-	from, to := loopbackIP(listenAddr), loopbackIP(addr)
+	from := loopbackIP(listenAddr)
+	to := loopbackIP(addr)
 	if from == nil || to == nil || (from.To4() == nil) != (to.To4() == nil) {
 		return &net.Dialer{}
 	}
