@@ -15,7 +15,8 @@ type conn struct {
 }
 
 func pipe(h *Hub, a, b string, addrA, addrB address) (net.Conn, net.Conn) {
-	ab, ba := newHalfPipe(h, a, b), newHalfPipe(h, b, a)
+	ab := newHalfPipe(h, a, b)
+	ba := newHalfPipe(h, b, a)
 	return &conn{in: ba, out: ab, local: addrA, remote: addrB}, &conn{in: ab, out: ba, local: addrB, remote: addrA}
 }
 
@@ -98,7 +99,8 @@ func (w *halfPipe) push(p segment) {
 }
 
 func (w *halfPipe) write(b []byte) (int, error) {
-	latency, held := w.hub.latencyOf(w.from, w.to), w.hub.isFrozen(w.from)
+	latency := w.hub.latencyOf(w.from, w.to)
+	held := w.hub.isFrozen(w.from)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
@@ -119,7 +121,8 @@ func (w *halfPipe) flushHeld(now time.Time) {
 	for i := range w.queue {
 		p := &w.queue[i]
 		if p.held || p.at.Before(at) {
-			p.at, p.held = at, false
+			p.at = at
+			p.held = false
 		}
 	}
 }
@@ -190,7 +193,8 @@ func (w *halfPipe) read(b []byte) (int, error) {
 					return 0, io.EOF
 				}
 				n := copy(b, p.data)
-				if p.data = p.data[n:]; len(p.data) == 0 {
+				p.data = p.data[n:]
+				if len(p.data) == 0 {
 					w.queue = w.queue[1:]
 				}
 				w.mu.Unlock()
@@ -207,7 +211,8 @@ func (w *halfPipe) read(b []byte) (int, error) {
 
 // await waits for a change, for the network to heal, or until next (unless zero). It releases w.mu, which must be held.
 func (w *halfPipe) await(next, now time.Time, healed <-chan struct{}) {
-	w.waiting, w.next = true, next
+	w.waiting = true
+	w.next = next
 	if next.IsZero() {
 		w.timer.Stop()
 	} else {

@@ -61,10 +61,12 @@ func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	h.waitUntilThawed(t.id)
 	h.mu.Lock()
 	to := h.packets[addr]
-	lost, latency := to == nil || h.rand.Float64() < h.loss || h.isCut(t.id, to.id), h.latency
+	lost := to == nil || h.rand.Float64() < h.loss || h.isCut(t.id, to.id)
+	latency := h.latency
 	if to != nil {
 		if p, ok := h.paths[[2]string{t.id, to.id}]; ok {
-			lost, latency = lost || h.rand.Float64() < p.Loss, p.Latency
+			lost = lost || h.rand.Float64() < p.Loss
+			latency = p.Latency
 		}
 	}
 	h.mu.Unlock()
