@@ -46,7 +46,7 @@ func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder 
 		want := s.Cluster.Version1()
 		want.ChainID = own
 		return fsm.SetCluster{Cluster: want}
-	case bound == "" || own == defaultChain || s.Lease.Epoch > 0 && bound != defaultChain:
+	case bound == "" || own == defaultChain || (s.Lease.Epoch > 0 && bound != defaultChain):
 		return nil
 	}
 	for id, m := range s.Members {

@@ -30,12 +30,12 @@ func planIsolation(
 			continue
 		}
 		others++
-		if count, known := blocks(first, first.WindowLast()); first > n.Head.Slot || known && count == 0 && !newChain {
+		if count, known := blocks(first, first.WindowLast()); first > n.Head.Slot || (known && count == 0 && !newChain) {
 			found.Since = first
 			found.Absent++
 		}
 	}
-	if found.Absent == 0 || found.Absent < others && 3*found.Absent <= len(n.Schedule) {
+	if found.Absent == 0 || (found.Absent < others && 3*found.Absent <= len(n.Schedule)) {
 		return health.Isolation{}
 	}
 	found.Since = min(found.Since, n.Head.Slot.WindowLast()+1)

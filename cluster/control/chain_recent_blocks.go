@@ -60,7 +60,7 @@ func (k *recentBlocks) search(slot chain.Slot) (int, bool) {
 func (k *recentBlocks) recordSchedule(n NodeView) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if last := len(k.schedules) - 1; len(n.Schedule) == 0 || last >= 0 && slices.Equal(k.schedules[last].names, n.Schedule) {
+	if last := len(k.schedules) - 1; len(n.Schedule) == 0 || (last >= 0 && slices.Equal(k.schedules[last].names, n.Schedule)) {
 		return
 	}
 	if len(k.schedules) == keptSchedules {
@@ -95,7 +95,7 @@ func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 		return "", false // the node has not reported the newer schedule yet
 	}
 	next := k.schedules[i+1]
-	if next.owner(slot) == then.owner(slot) || before.producer != "" && !then.agrees(before) && next.agrees(before) {
+	if next.owner(slot) == then.owner(slot) || (before.producer != "" && !then.agrees(before) && next.agrees(before)) {
 		return next.owner(slot), true
 	}
 	return "", false

@@ -33,14 +33,17 @@ const olderScheduleDelay = 30 * time.Second
 func (c *roundController) withNewestSchedule(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
-		node.Schedule, c.olderSince = nil, time.Time{} // a syncing or long-stopped node has an outdated schedule
+		// a syncing or long-stopped node has an outdated schedule
+		node.Schedule = nil
+		c.olderSince = time.Time{}
 	case len(node.Schedule) == 0 || node.ScheduleVer >= s.Round.Version:
 		c.olderSince = time.Time{}
 	case c.olderSince.IsZero():
 		c.olderSince = now
 		fallthrough
 	case now.Sub(c.olderSince) < olderScheduleDelay:
-		node.Schedule, node.ScheduleVer = s.Round.Schedule, s.Round.Version
+		node.Schedule = s.Round.Schedule
+		node.ScheduleVer = s.Round.Version
 	}
 	return node
 }
@@ -73,7 +76,8 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 func planRound(s *fsm.State, node NodeView, now chain.Slot) (fsm.PutRound, bool) {
 	p := fsm.PutRound{Version: node.ScheduleVer, Schedule: node.Schedule, Producers: map[string]fsm.ProducerRound{}, Window: now.Window()}
 	if len(node.Schedule) == 0 { // unknown schedule: keep the known one, and report the producers' states as unknown
-		p.Version, p.Schedule = s.Round.Version, s.Round.Schedule
+		p.Version = s.Round.Version
+		p.Schedule = s.Round.Schedule
 	}
 	for _, name := range s.Cluster.Producers {
 		p.Producers[name] = Standing(name, node.Schedule, now)
@@ -176,7 +180,7 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 	for i := range marks {
 		slot := first + chain.Slot(i)
 		name, known := owner(slot)
-		if _, leased := s.Signable(slot); !known || !leased || !s.Cluster.Ours(name) || w.Producer != "" && w.Producer != name {
+		if _, leased := s.Signable(slot); !known || !leased || !s.Cluster.Ours(name) || (w.Producer != "" && w.Producer != name) {
 			continue
 		}
 		n, known := signed(slot, slot)
@@ -186,9 +190,11 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 		w.Producer = name
 		w.Due++
 		if n > 0 {
-			w.Signed, marks[i] = w.Signed+1, 's'
+			w.Signed++
+			marks[i] = 's'
 		} else {
-			w.Missed, marks[i] = w.Missed+1, 'm'
+			w.Missed++
+			marks[i] = 'm'
 		}
 	}
 	if w.Due == 0 {

@@ -40,7 +40,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.slot = now
 	node := c.node.View()
 	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 ||
-		s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID {
+		(s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID) {
 		return requeueAfter, nil
 	}
 	local := localChain{head: node.Head.Slot, owner: c.ownerOf(node, now), signed: c.node.Signed}
@@ -76,7 +76,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 // awaitsFinality reports whether a window has yet to be recounted.
 func (c *countController) awaitsFinality(s *fsm.State) bool {
 	own := c.tally.count.Windows
-	return len(own) > 0 && own[len(own)-1].First >= c.tally.final ||
+	return (len(own) > 0 && own[len(own)-1].First >= c.tally.final) ||
 		slices.ContainsFunc(s.Round.Windows, func(w fsm.Window) bool { return !s.Round.IsFinal(w.First) })
 }
 
@@ -160,7 +160,7 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
 	for _, w := range s.Round.Windows {
 		final := s.Round.IsFinal(w.First)
-		if w.First.WindowLast() > c.final || (final || corrected[w.First] && !canSettle) && !holds {
+		if w.First.WindowLast() > c.final || ((final || (corrected[w.First] && !canSettle)) && !holds) {
 			continue
 		}
 		switch recounted, ok := recount(w, c.signed); {
@@ -196,7 +196,8 @@ func recount(w fsm.Window, signed func(first, last chain.Slot) (int, bool)) (fsm
 	case !known, w.Slots == "" && !whole: // an old entry does not record which slots were ours
 		return w, false
 	case w.Slots == "", whole && n == w.Signed && (n == 0 || n == w.Due):
-		w.Signed, w.Missed = n, w.Due-n
+		w.Signed = n
+		w.Missed = w.Due - n
 		return w, true
 	}
 	marks := []byte(w.Slots)
@@ -213,6 +214,7 @@ func recount(w fsm.Window, signed func(first, last chain.Slot) (int, bool)) (fsm
 		}
 	}
 	w.Slots = string(marks)
-	w.Signed, w.Missed = strings.Count(w.Slots, "s"), strings.Count(w.Slots, "m")
+	w.Signed = strings.Count(w.Slots, "s")
+	w.Missed = strings.Count(w.Slots, "m")
 	return w, w.Signed+w.Missed == w.Due
 }

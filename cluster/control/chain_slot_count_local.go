@@ -64,13 +64,15 @@ func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 	if t.count.Next == 0 {
 		first, ok := s.NextToCount(0)
 		if len(s.Round.Gaps) > 0 {
-			first, ok = s.Round.Gaps[0].First, true
+			first = s.Round.Gaps[0].First
+			ok = true
 		}
 		if !ok {
 			return
 		}
 		first = min(max(first, now-min(now, tallySlots)), now).WindowFirst()
-		t.count.From, t.count.Next = first, first
+		t.count.From = first
+		t.count.Next = first
 	}
 	t.advance(s, c, min(c.head, now-min(now, tallyDelaySlots+1)))
 	t.recount(c)
@@ -107,7 +109,8 @@ func (t *tally) recount(c localChain) {
 		if w.First < t.final {
 			continue
 		}
-		if counted++; w.First.WindowLast() > c.final || counted > tallyBatchSize {
+		counted++
+		if w.First.WindowLast() > c.final || counted > tallyBatchSize {
 			return
 		}
 		if recounted, ok := recount(w, c.signed); ok && recounted != w {
@@ -153,7 +156,9 @@ func (t *tally) planFill(s *fsm.State) (fsm.FillGap, bool) {
 				fill.Hours = append(fill.Hours, fsm.Hour{At: at})
 			}
 			h := &fill.Hours[len(fill.Hours)-1]
-			h.Due, h.Signed, h.Missed = h.Due+w.Due, h.Signed+w.Signed, h.Missed+w.Missed
+			h.Due += w.Due
+			h.Signed += w.Signed
+			h.Missed += w.Missed
 		}
 		return fill, true
 	}

@@ -34,7 +34,8 @@ func (t *heartbeats) slowest() (name string, ago time.Duration) {
 	defer t.mu.Unlock()
 	for c, at := range t.at {
 		if since := time.Since(at); name == "" || since > ago {
-			name, ago = c.Name(), since
+			name = c.Name()
+			ago = since
 		}
 	}
 	return name, ago

@@ -41,7 +41,8 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 	defer m.heartbeats.end(c)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	last, refusals := "", 0
+	last := ""
+	refusals := 0
 	for ctx.Err() == nil {
 		m.heartbeats.beat(c)
 		state, changed := cl.View()
@@ -57,11 +58,14 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 			requeueAfter = resync
 		}
 		if err == nil {
-			last, refusals = "", 0
+			last = ""
+			refusals = 0
 		} else {
-			pause, shouldLog := RetryWait, true
+			pause := RetryWait
+			shouldLog := true
 			if Refused(err) {
-				pause, shouldLog = backoff.Delay(RetryWait, resync, refusals), refusals == maxQuietRefusals
+				pause = backoff.Delay(RetryWait, resync, refusals)
+				shouldLog = refusals == maxQuietRefusals
 				refusals = min(refusals+1, maxQuietRefusals+1)
 			}
 			if msg := err.Error(); shouldLog && msg != last { // one line per problem, not per attempt

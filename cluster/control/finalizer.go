@@ -50,11 +50,12 @@ type finalizerInput struct {
 
 // planFinalizer returns why another key should become the active one; "" if none should.
 func planFinalizer(in finalizerInput) string {
-	v, r := in.node.Votes, in.peer.Report
+	v := in.node.Votes
+	r := in.peer.Report
 	whose := "member " + in.member + ", whose key is active, "
 	// A departing manager's key may keep voting, because a reload leaves its node running, and detach hands the key to
 	// a plain nodeos.
-	isStopping := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
+	isStopping := (r.Finality.Stopping && in.peer.Alive) || ((r.Leaving || r.Finality.Stopping) && in.silent > 0)
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
 		return ""
@@ -91,7 +92,8 @@ func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([
 			keys = append(keys, s.Members[c.ID].Finalizers...)
 		}
 	}
-	if keys = slices.DeleteFunc(keys, unregistered.Has); len(keys) == 0 {
+	keys = slices.DeleteFunc(keys, unregistered.Has)
+	if len(keys) == 0 {
 		return nil, whyNone
 	}
 	return keys, nil
@@ -152,7 +154,8 @@ func retryAfter(tries int) time.Duration {
 
 // Reconcile activates another key if planFinalizer gives a reason.
 func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, n := c.now(), c.node.View()
+	now := c.now()
+	n := c.node.View()
 	nextRun := c.untilSlot(c.slotNow() + 1)
 	c.trackActiveKey(s, n)
 	_, member := s.Members[c.owner]
@@ -161,11 +164,16 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		node:  n, silent: c.timeSinceVote(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
 	})
 	if reason == "" && !n.ownVoteIsLate(c.slotNow()) { // reset for the next outage
-		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
+		c.sent = ""
+		c.tries = 0
+		c.next = time.Time{}
+		c.failed = nil
 		c.voteState.setActivationError("")
 	}
 	if repairs := c.voteState.setup.repairCount(); repairs != c.repairs {
-		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
+		c.repairs = repairs
+		c.tries = 0
+		c.next = time.Time{}
 	}
 	if reason == "" || now.Before(c.next) {
 		return nextRun, nil
@@ -198,7 +206,8 @@ func (c *finalizerController) trackActiveKey(s *fsm.State, n NodeView) {
 	active := n.Votes.Key
 	_, member := s.Members[c.owner]
 	if owner := ownerOf(s, active); owner != "" || active != c.key || member {
-		c.key, c.owner = active, owner
+		c.key = active
+		c.owner = owner
 	}
 	if active == "" || active != c.sent {
 		return

@@ -57,7 +57,8 @@ func (f *finalizerSetup) requestCheck(key string) {
 func (f *finalizerSetup) takeCheckRequest() (checkRequested bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	checkRequested, f.checkRequested = f.checkRequested, false
+	checkRequested = f.checkRequested
+	f.checkRequested = false
 	return checkRequested
 }
 
@@ -75,7 +76,9 @@ func (f *finalizerSetup) setResult(problem string, unregistered health.KeySet) {
 	if works && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
 		f.repairs++
 	}
-	f.result, f.problem, f.unregistered = health.CheckPassed, problem, unregistered
+	f.result = health.CheckPassed
+	f.problem = problem
+	f.unregistered = unregistered
 	if !works {
 		f.result = health.CheckFailed
 	}
@@ -86,7 +89,8 @@ func (f *finalizerSetup) setOverdue(why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.result != health.CheckFailed {
-		f.result, f.problem = health.CheckUnknown, why.Error()
+		f.result = health.CheckUnknown
+		f.problem = why.Error()
 	}
 }
 
@@ -131,13 +135,14 @@ var (
 )
 
 func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, n := c.now(), c.node.View()
+	now := c.now()
+	n := c.node.View()
 	var keys []string
 	for _, id := range s.MemberIDs() {
 		keys = append(keys, s.Members[id].Finalizers...)
 	}
 	changed := c.voteState.setup.takeCheckRequest() || !slices.Equal(keys, c.keys)
-	if c.due.IsZero() || changed && now.Before(c.due) {
+	if c.due.IsZero() || (changed && now.Before(c.due)) {
 		c.due = now
 	}
 	c.keys = keys
@@ -184,7 +189,8 @@ func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now 
 		c.due = now.Add(recheckInterval)
 	}
 	if c.logged == nil || *c.logged != problem {
-		switch c.logged = &problem; problem {
+		c.logged = &problem
+		switch problem {
 		case "":
 			c.log.Info("the check of [finalizer] passed")
 		case authority.FinalizerKeyControlsAccount:

@@ -104,10 +104,12 @@ func (p *keyTransfer) run(ctx context.Context) error {
 	}
 	var final uint32 // a block in which the policy no longer has the member's key
 	for ; ctx.Err() == nil; Sleep(ctx, transferPollInterval) {
-		v, n := p.votes(ctx), p.node.View()
+		v := p.votes(ctx)
+		n := p.node.View()
 		switch {
 		case p.uses(v):
-			p.sawOwnKey, final = true, 0
+			p.sawOwnKey = true
+			final = 0
 		case p.sawOwnKey && final == 0:
 			final = n.Head.Num + 1 // the view may be a block behind
 		}

@@ -54,13 +54,14 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	case n.State != "running" || !n.ownVoteIsLate(slot):
 		b.silentSince = time.Time{}
 	case b.silentSince.IsZero() || b.key != n.Votes.Key:
-		b.silentSince, b.key = now, n.Votes.Key
+		b.silentSince = now
+		b.key = n.Votes.Key
 	case n.othersAreVoting(slot):
 		f.Silent = int(now.Sub(b.silentSince).Seconds())
 	}
 	// A halted chain has nothing left to finalize. The exception is instant finality, where stalled finality itself
 	// stops the producers.
-	expectsFinality := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || n.Savanna && n.Head.Num > n.LIB+2
+	expectsFinality := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || (n.Savanna && n.Head.Num > n.LIB+2)
 	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChainBlocks
 	if stalledFor := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() &&
 		stalledFor >= finalityTimeout && expectsFinality {
@@ -117,17 +118,20 @@ func (c *finalityLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 
 // planFinalityAlarm returns the text and idempotency key of a due alarm; "" for none.
 func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key string) {
-	stalledFor, lib := 0, uint32(0)
+	stalledFor := 0
+	lib := uint32(0)
 	for id := range s.Members {
 		p := peers[id]
 		if !p.Alive || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < BestHead(s, peers) {
 			continue
 		}
 		if p.Report.Finality.Stands == 0 {
-			stalledFor, lib = 0, 0
+			stalledFor = 0
+			lib = 0
 			break
 		}
-		stalledFor, lib = max(stalledFor, p.Report.Finality.Stands), max(lib, p.Report.LIB)
+		stalledFor = max(stalledFor, p.Report.Finality.Stands)
+		lib = max(lib, p.Report.LIB)
 	}
 	switch holder := peers[s.Lease.Holder]; {
 	case stalledFor > 0:

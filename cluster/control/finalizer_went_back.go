@@ -36,7 +36,7 @@ const (
 // finalSinceStart reports whether the node has a final block that is newer than any possible restore of its host. A
 // restore starts both the manager and the node, so restarting only one of them does not count.
 func (m *Manager) finalSinceStart(n NodeView) bool {
-	unsupported := n.Started.IsZero() || n.FinalSlot == 0 && n.LIB > 1 // other Node implementations may not set these
+	unsupported := n.Started.IsZero() || (n.FinalSlot == 0 && n.LIB > 1) // other Node implementations may not set these
 	return unsupported || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
 }
 
@@ -67,7 +67,8 @@ type timelineController struct {
 func (*timelineController) Name() string { return "timeline" }
 
 func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, peers := c.slotNow(), c.cluster.Peers()
+	now := c.slotNow()
+	peers := c.cluster.Peers()
 	var n NodeView
 	if c.node != nil {
 		n = c.node.View()
@@ -126,7 +127,8 @@ func (c *timelineController) updateWentBack(n NodeView, peers map[string]health.
 	case evidence != "":
 		c.log.Warn("this member went back in time, and so did its safety.dat", logkey.Reason, evidence)
 		c.record.MarkWentBack()
-		c.safeAfter, c.alarm = now+wentBackMargin, "went back in time, and so did its safety.dat: "+evidence
+		c.safeAfter = now + wentBackMargin
+		c.alarm = "went back in time, and so did its safety.dat: " + evidence
 		return true
 	case !c.record.WentBack:
 	case c.safeAfter == 0: // a previous process detected the restore, perhaps with a wrong clock

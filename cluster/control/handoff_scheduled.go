@@ -26,7 +26,8 @@ type scheduledHandoffLeader struct {
 func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
 
 func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	nextRun, now := resync, c.now()
+	nextRun := resync
+	now := c.now()
 	var errs error
 	for _, id := range slices.Sorted(maps.Keys(s.Handoffs)) {
 		h := s.Handoffs[id]

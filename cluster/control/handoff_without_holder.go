@@ -56,9 +56,10 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		if !leaderMovesLease(s, o) {
 			continue
 		}
-		to, pastFork := o.Handoff.To, membersPastFork(s, in.at)
+		to := o.Handoff.To
+		pastFork := membersPastFork(s, in.at)
 		best := BestHead(s, withoutOwnBlocks(s, in.peers, s.Lease.Holder))
-		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(pastFork) > 0 && !slices.Contains(pastFork, to) {
+		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || (len(pastFork) > 0 && !slices.Contains(pastFork, to)) {
 			continue
 		}
 		if missingFinal(s, in.peers[to].Report) && !abandonsFinalBlock(in, o) {
@@ -71,7 +72,9 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 			return leaseDecision{reason: why, coldStart: true}, true
 		}
 		g := newGrant(in, to)
-		g.Reason, g.Details = "a handoff by an operator, while no member could sign", fsm.Details{} // not a failover
+		// not a failover
+		g.Reason = "a handoff by an operator, while no member could sign"
+		g.Details = fsm.Details{}
 		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true
 	}
 	return leaseDecision{}, false

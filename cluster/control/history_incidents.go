@@ -48,13 +48,15 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	defer k.mu.Unlock()
 	afterGap := now.Sub(k.last) > minLeaderlessTime
 	if leader != k.leader || afterGap {
-		k.previousLeaderAt, k.began = k.last, now
+		k.previousLeaderAt = k.last
+		k.began = now
 	}
 	if afterGap && !k.last.IsZero() {
 		k.gapFrom = k.last
 		k.gapTo = now
 	}
-	k.leader, k.last = leader, now
+	k.leader = leader
+	k.last = now
 }
 
 // recordLeaderless records an outage if nobody could sign because there was no leader. l is the previous lease, since
@@ -118,7 +120,8 @@ func (*incidentController) Name() string { return "incidents" }
 
 // Reconcile proposes at most one history line.
 func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, why := c.now(), c.skippedSlotReason()
+	now := c.now()
+	why := c.skippedSlotReason()
 	leader, _ := c.cluster.Leader()
 	c.incidents.observeLeader(leader, now)
 	switch {
@@ -153,7 +156,8 @@ func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
 	const why = ": there was no raft leader, which needs a majority"
 	n.Text = "nobody could sign " + chain.Span(n.Since, n.Until) + why
 	if isRecurrence(last, n.Since) && last.Until <= n.Since {
-		n.Joins, n.Times = last.Index, max(last.Times, 1)+1
+		n.Joins = last.Index
+		n.Times = max(last.Times, 1) + 1
 		n.Since = last.Since
 		n.Text = fmt.Sprintf("nobody could sign, %d times %s%s", n.Times, chain.Span(n.Since, n.Until), why)
 	}
@@ -173,13 +177,19 @@ func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) 
 	open := last.Index != 0 && last.Until == 0
 	switch {
 	case why != "" && !open && now.Sub(since) >= minWithheldTime:
-		n.Text, n.Details.Reason = "nodeos does not produce: "+why, why
+		n.Text = "nodeos does not produce: " + why
+		n.Details.Reason = why
 		if isRecurrence(last, n.Since) {
-			n.Since, n.Times, n.Joins = last.Since, max(last.Times, 1)+1, last.Index
+			n.Since = last.Since
+			n.Times = max(last.Times, 1) + 1
+			n.Joins = last.Index
 		}
 		return n, true
 	case why == "" && open:
-		n.Since, n.Until, n.Times, n.Joins = last.Since, now.UnixMilli(), last.Times, last.Index
+		n.Since = last.Since
+		n.Until = now.UnixMilli()
+		n.Times = last.Times
+		n.Joins = last.Index
 		times := ""
 		if n.Times > 1 {
 			times = fmt.Sprintf(", %d times", n.Times)
@@ -203,7 +213,8 @@ func (c *presenceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 	if s.EntryVersion() < fsm.Needs(fsm.NoteIncident{}) {
 		return 0, nil
 	}
-	peers, now := c.cluster.Peers(), c.now()
+	peers := c.cluster.Peers()
+	now := c.now()
 	var errs error
 	for _, id := range s.MemberIDs() {
 		if n, ok := planPresence(s.Incident(fsm.MemberLost, id), id, peers[id], expectedSince(s, id, c.since), now); ok && id != c.id {
@@ -227,7 +238,8 @@ func expectedSince(s *fsm.State, id string, leaderSince time.Time) time.Time {
 // planPresence returns the next history line about a member's presence. leaderSince is the result of expectedSince. For
 // a flapping member, the history keeps two lines: when it was first lost, and its latest state.
 func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now time.Time) (fsm.NoteIncident, bool) {
-	lost, present := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
+	lost := last.Kind == fsm.MemberLost
+	present := p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen
 	if seen.IsZero() {
 		seen = leaderSince
@@ -237,7 +249,8 @@ func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now tim
 	switch {
 	case !lost && !present && now.Sub(seen) >= memberLostTimeout && now.Sub(leaderSince) >= memberLostTimeout/2:
 		if isRecurrence(last, n.Since) {
-			n.Joins, n.Times = last.Index, max(last.Times, 1)+1
+			n.Joins = last.Index
+			n.Times = max(last.Times, 1) + 1
 			n.Text += fmt.Sprintf("; lost %d times within a short time", n.Times)
 		}
 		return n, true

@@ -52,7 +52,8 @@ type logLag struct {
 // observe returns how long the oldest tracked extension has been known but not applied.
 func (g *logLag) observe(applied, known fsm.Lease, now time.Time) time.Duration {
 	if applied.Last >= g.awaited || applied.Epoch != known.Epoch {
-		g.awaited, g.since = known.Last, now
+		g.awaited = known.Last
+		g.since = now
 	}
 	return now.Sub(g.since)
 }

@@ -62,12 +62,13 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 	if why := unrecordedBlocksReason(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
 		return why
 	}
-	if schedule := s.Round.Schedule; !in.mayWait || len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours) {
+	if schedule := s.Round.Schedule; !in.mayWait || (len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours)) {
 		return ""
 	}
 	why := ""
 	for _, id := range s.MemberIDs() {
-		m, p := s.Members[id], in.peers[id]
+		m := s.Members[id]
+		p := in.peers[id]
 		if !m.HasNode() || p.Report.Forked {
 			continue
 		}

@@ -88,7 +88,8 @@ func lostHolderReason(in leaseInput) string {
 	l := in.state.Lease
 	m, known := in.state.Members[l.Holder]
 	p := in.peers[l.Holder]
-	r, ahead := p.Report, in.offsets[l.Holder]
+	r := p.Report
+	ahead := in.offsets[l.Holder]
 	switch {
 	case !known:
 		return "it was removed"

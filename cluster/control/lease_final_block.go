@@ -61,7 +61,8 @@ func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot)
 // would mistake a production halt for missing blocks. The first block after a halt may never reach the chain, and if no
 // member then got the lease, no later block would follow.
 func missingBlocks(s *fsm.State, head chain.Block) int64 {
-	last, b := int64(lastSignedSlot(s)), s.LastBlock
+	last := int64(lastSignedSlot(s))
+	b := s.LastBlock
 	slots := last - int64(head.Slot)
 	if b.Slot <= head.Slot { // the last holder signed nothing, or did not release its lease
 		if blocks, known := countedSince(s, head.Slot); known {
@@ -158,7 +159,7 @@ func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 	case n.Head.Num < final.Num:
 		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots remain for the missing blocks
 		// A peer can forge the notice in nodeos' log, so it counts only if the node is also far behind.
-		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTTL
+		return noRoom || (n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTTL)
 	}
 	if b, known := m.best.newest(n.Head, numbered(final.Num)); known {
 		return !chain.SameID(b.ID, final.ID)
@@ -188,7 +189,7 @@ func (*forkController) Name() string { return "fork" }
 func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	n := c.node.View()
 	check := forkCheck{run: n.Run, final: s.Final}
-	if last := c.forkCheck.Load(); !n.Healthy || s.Final.Num == 0 || n.Head.Num < s.Final.Num || last != nil && *last == check {
+	if last := c.forkCheck.Load(); !n.Healthy || s.Final.Num == 0 || n.Head.Num < s.Final.Num || (last != nil && *last == check) {
 		return 0, nil
 	}
 	b, found := c.best.newest(n.Head, numbered(s.Final.Num))

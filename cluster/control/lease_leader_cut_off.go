@@ -76,7 +76,8 @@ func (c *cutOffLeader) transfer(ctx context.Context, to string) error {
 //
 // A member that the leader does not hear comes first: if only its gossip is blocked, no other leader would hear it.
 func (c *cutOffLeader) plan(s *fsm.State) (targets []string, reason string) {
-	now, peers := c.now(), c.cluster.Peers()
+	now := c.now()
+	peers := c.cluster.Peers()
 	led := now.Sub(c.since)
 	waited := min(led, now.Sub(c.tried))
 	if waited < cutOffTenure {
@@ -161,7 +162,8 @@ func lastChange(s *fsm.State) time.Time {
 // advance. A member that reports a stalled disk would be no better under another leader.
 func unreachedSigners(s *fsm.State, peers map[string]health.Peer, self string) []string {
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
-		m, p := s.Members[id], peers[id]
+		m := s.Members[id]
+		p := peers[id]
 		if id == self || !m.MaySign() {
 			return true
 		}

@@ -78,7 +78,8 @@ func (c *separationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	now := c.now()
 	switch {
 	case !c.Holds(s.Lease) || c.stopping.Load():
-		c.notBefore, c.attempts = time.Time{}, 0
+		c.notBefore = time.Time{}
+		c.attempts = 0
 		return 0, nil
 	case c.notBefore.IsZero():
 		c.notBefore = now.Add(separationDelay)

@@ -26,7 +26,8 @@ func (*noGossipLeader) Name() string { return "deaf" }
 
 // Reconcile transfers the leadership to the voter that is ready first.
 func (c *noGossipLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	address, tenure := c.cluster.Peers()[c.id].Report.DeafAt, noGossipTenure
+	address := c.cluster.Peers()[c.id].Report.DeafAt
+	tenure := noGossipTenure
 	if vacant(s, c.slotNow()) {
 		tenure = noGossipTenureVacant
 	}

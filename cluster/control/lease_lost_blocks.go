@@ -55,7 +55,8 @@ func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
 func lossyWindows(s *fsm.State) (list []fsm.Window) {
 	hadCleanWindow := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {
-		if hadCleanWindow[w.Producer] = hadCleanWindow[w.Producer] || w.Missed == 0; !hadCleanWindow[w.Producer] {
+		hadCleanWindow[w.Producer] = hadCleanWindow[w.Producer] || w.Missed == 0
+		if !hadCleanWindow[w.Producer] {
 			list = append(list, w)
 		}
 	}
@@ -92,7 +93,9 @@ func leasesDuring(s *fsm.State, w fsm.Window) iter.Seq[fsm.Lease] {
 // faultIsShared reports whether all members seem to share the fault: the leases that lost slots outnumber the members.
 // Fewer such leases may be explained by separate, temporary faults.
 func faultIsShared(s *fsm.State) bool {
-	damaged, losers := lossyWindows(s), map[uint64]bool{} // by epoch
+	// by epoch
+	damaged := lossyWindows(s)
+	losers := map[uint64]bool{}
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
 		if slices.ContainsFunc(damaged, func(w fsm.Window) bool { return lostSlots(w, l) > 0 }) {
 			losers[l.Epoch] = true
@@ -121,7 +124,8 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 	if total <= slotloss.Tolerated {
 		return ""
 	}
-	lost, shared := recentLosses(s), faultIsShared(s)
+	lost := recentLosses(s)
+	shared := faultIsShared(s)
 	better := func(id string) bool { return !shared || lost[id] < lost[s.Lease.Holder] }
 	if !slices.ContainsFunc(successors, better) {
 		return ""
@@ -169,7 +173,8 @@ func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chai
 			return id == s.Lease.Holder || !hasHead(peers[id]) || peers[id].Report.Head.Slot+maxHeadLag < min(head.Slot, now)
 		})
 	case !sharesChain(s), last >= 0 && head.Slot < d.sent[last].Slot: // the node has left the fork with those blocks
-		d.followers, d.sent = nil, nil
+		d.followers = nil
+		d.sent = nil
 	case ours(s, head.Slot) && head.Slot >= s.Lease.First && (last < 0 || d.sent[last].Slot < head.Slot):
 		early := max(0, timeOf(head.Slot).Sub(at))
 		d.sent = append(d.sent, sentBlock{head, at.Add(early + deliveryTimeout)})

@@ -43,7 +43,10 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
 	if p := m.mismatchedBlock.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
-		b, since, ok, proved = *p, p.block.Slot, true, true
+		b = *p
+		since = p.block.Slot
+		ok = true
+		proved = true
 	}
 	if !ok {
 		return nil
@@ -58,7 +61,8 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 // foreignUnknownReason returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or
 // if the lease was held recently.
 func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
-	l, now := s.Lease, m.slotNow()
+	l := s.Lease
+	now := m.slotNow()
 	if l.Epoch > 0 && !l.Fenced() && now <= l.Last+idleSlots {
 		return ""
 	}
@@ -128,8 +132,9 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 		// an impossible report must not stop production forever
 		case f.Until > f.Slot+maxRoundSlots+countDelaySlots || f.Slot > now+maxHeadLead:
 		case !strings.HasPrefix(s.Cluster.ChainID, r.Chain) && s.Cluster.ChainID != "":
-		case f.Slot > s.Lease.Last || f.Proved && f.Slot >= s.Lease.First:
-			newest, ok = *f, true
+		case f.Slot > s.Lease.Last || (f.Proved && f.Slot >= s.Lease.First):
+			newest = *f
+			ok = true
 		}
 	}
 	return newest, ok

@@ -111,14 +111,16 @@ const turnTakingVersion = 7
 // turnWaitReason returns why this member's node must not get the first lease after a recovery, or after a restart that
 // may have followed one; "" if it may.
 func (m *Manager) turnWaitReason(s *fsm.State, n NodeView, now chain.Slot) string {
-	side, why := fence.Survivor, "the lost members may have resumed"
+	side := fence.Survivor
+	why := "the lost members may have resumed"
 	if !s.Lease.Fenced() {
 		peers := m.cluster.Peers()
 		if m.recoveryRuledOut(s, peers, now) {
 			return ""
 		}
 		unlikely, likely := possiblyRecovered(s, peers, now)
-		side, why = fence.OldGroup, strings.Join(append(likely, unlikely...), ", ")+" may have been recovered"
+		side = fence.OldGroup
+		why = strings.Join(append(likely, unlikely...), ", ") + " may have been recovered"
 	}
 	if _, _, seen := m.seenBlocks.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
 		return ""

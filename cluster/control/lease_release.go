@@ -66,7 +66,7 @@ func planRelease(in releaseInput) string {
 	case in.cutOff != "":
 		return in.cutOff
 	// An unhealthy node is given cutOffTimeout to recover, unless one of our slots is coming up.
-	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots):
+	case in.node.State != "running" || (!in.node.Healthy && ourSlotWithin(in.state, in.now, resumeLeadSlots)):
 		return "node not healthy: " + in.node.Reason
 	case in.pauseReason != "": // release only if another member still sees blocks become final
 		if in.finalizingMember != "" {
@@ -88,7 +88,7 @@ func planRelease(in releaseInput) string {
 // from signing. If nodeos is paused or gives a reason, the longer silentSlots limit applies, because another node would
 // probably do the same.
 func nodeHangs(in releaseInput) bool {
-	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSuffix(in) != "" {
+	if in.state.FixedLease() || in.long || (in.node.PausedKnown && in.node.Paused) || refusalSuffix(in) != "" {
 		return false
 	}
 	in.now = slotAt(in.at.Add(-maxSigningDelay)) + 1
@@ -155,7 +155,8 @@ const cutOffTimeout = 3 * time.Second
 // cutOffReason returns why the node has been cut off from the chain for too long; "" if it has not, or if no other
 // member is fit.
 func (c *releaseController) cutOffReason(s *fsm.State) string {
-	peers, now := withoutUndelivered(s, c.cluster.Peers()), c.now()
+	peers := withoutUndelivered(s, c.cluster.Peers())
+	now := c.now()
 	reason := ""
 	if best := OthersHead(s, peers, c.id); c.node.View().Head.Slot+maxHeadLag < best {
 		reason = fmt.Sprintf("the node's head is %d slots behind the other members'", best-c.node.View().Head.Slot)
@@ -187,7 +188,9 @@ func (*releaseController) Name() string { return "release" }
 
 // Reconcile releases the lease if planRelease gives a reason, and retries until the epoch has ended.
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	l, node, at := s.Lease, c.node.View(), c.now()
+	l := s.Lease
+	node := c.node.View()
+	at := c.now()
 	now := slotAt(at)
 	c.seenBlocks.recordSchedule(node)
 	in := releaseInput{
@@ -199,16 +202,22 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		in.clockOffset = ahead
 	}
 	if !in.ours {
-		c.epoch, c.resumed, c.cutOffSince = 0, 0, time.Time{}
+		c.epoch = 0
+		c.resumed = 0
+		c.cutOffSince = time.Time{}
 		return 0, nil
 	}
 	in.cutOff = c.cutOffReason(s)
 	if c.epoch != l.Epoch {
-		c.epoch, c.resumed, c.delivery, c.logLag = l.Epoch, 0, delivery{punctual: c.delivery.punctual}, logLag{}
+		c.epoch = l.Epoch
+		c.resumed = 0
+		c.delivery = delivery{punctual: c.delivery.punctual}
+		c.logLag = logLag{}
 	}
 	applied, _ := c.cluster.View()
 	in.logLag = c.logLag.observe(applied.Lease, l, at)
-	if in.pauseReason = c.Withheld(); in.pauseReason != "" {
+	in.pauseReason = c.Withheld()
+	if in.pauseReason != "" {
 		c.resumed, in.finalizingMember = 0, c.memberWithHigherLIB(s)
 	}
 	if c.resumed == 0 && node.PausedKnown && !node.Paused {
@@ -262,7 +271,8 @@ func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error
 func lastPossiblySigned(l fsm.Lease, rec Record, now chain.Slot) (signed chain.Slot, block chain.Block) {
 	signed = l.First - 1
 	if rec.Epoch == l.Epoch && rec.Block.Slot >= l.First {
-		signed, block = rec.Block.Slot, rec.Block
+		signed = rec.Block.Slot
+		block = rec.Block
 	}
 	return max(signed, min(now-1, l.Last)), block
 }

@@ -111,5 +111,5 @@ func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (t
 // longLease reports whether this holder's lease is meant to outlast stalls of its own disk and host.
 func (m *Manager) longLease(s *fsm.State) bool {
 	r := m.reserve.Load()
-	return s.FixedLease() || !m.usesAnswers(s) && r != nil && r.Ms >= stallThreshold.Milliseconds()
+	return s.FixedLease() || (!m.usesAnswers(s) && r != nil && r.Ms >= stallThreshold.Milliseconds())
 }

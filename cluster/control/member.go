@@ -64,7 +64,8 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	if c.node != nil {
 		n := c.node.View()
 		// While the node is down, the record keeps its last version, which is used to choose a backup to restore.
-		want.Node, want.Finalizers = cmp.Or(n.Version, s.Members[c.id].Node), n.Finalizers
+		want.Node = cmp.Or(n.Version, s.Members[c.id].Node)
+		want.Finalizers = n.Finalizers
 	}
 	if want.EntryVersion < fsm.Needs(fsm.PutMember{Member: fsm.Member{Producers: want.Producers}}) {
 		want.Producers = nil
@@ -73,22 +74,31 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		want.Finalizers = nil // the state stores an empty list as nil; a mismatch would be proposed forever
 	}
 	have, known := s.Members[c.id]
-	want.Joined, want.Maintenance, want.Until, want.Paused, want.Nonvoter = have.Joined, have.Maintenance, have.Until, have.Paused, have.Nonvoter
-	start, state := Settings{c.record.Priority, c.record.NoFailover}, Settings{have.Priority, have.NoFailover}
+	want.Joined = have.Joined
+	want.Maintenance = have.Maintenance
+	want.Until = have.Until
+	want.Paused = have.Paused
+	want.Nonvoter = have.Nonvoter
+	start := Settings{c.record.Priority, c.record.NoFailover}
+	state := Settings{have.Priority, have.NoFailover}
 	switch {
 	case known && have.Incarnation == want.Incarnation: // the new incarnation is in the state
 		if proposed, err := c.applySettings(ctx, start, state); proposed || err != nil {
 			return 0, err // recheck the record after the change is applied
 		}
-		want.Priority, want.NoFailover = state.Priority, state.NoFailover
+		want.Priority = state.Priority
+		want.NoFailover = state.NoFailover
 	case known:
 		merged := planSettings(c.last, start, state)
-		want.Priority, want.NoFailover = merged.Priority, merged.NoFailover
+		want.Priority = merged.Priority
+		want.NoFailover = merged.NoFailover
 	}
 	if reflect.DeepEqual(have, want) {
 		return 0, nil
 	}
-	want.Until, want.Paused = 0, false // PutMember does not change these
+	// PutMember does not change these
+	want.Until = 0
+	want.Paused = false
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
 	// A paused node still votes, so a node with another member's finalizer key must stop. So must a member that is too
 	// old for the log, and a reader that older members would mistake for a producer.
@@ -125,7 +135,7 @@ func (c *memberController) applySettings(ctx context.Context, start, state Setti
 		proposed = true
 	}
 	c.applied = &configured
-	if c.keepSettings == nil || c.saved != nil && *c.saved == configured {
+	if c.keepSettings == nil || (c.saved != nil && *c.saved == configured) {
 		return proposed, nil
 	}
 	c.saved = &configured // if the save fails, a restart may at worst undo an operator's change

@@ -217,7 +217,8 @@ func unhealthyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, no
 
 // notReadyReason is unhealthyReason for any member with a node, whether or not it may sign.
 func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
-	m, r := s.Members[id], p.Report
+	m := s.Members[id]
+	r := p.Report
 	switch {
 	case !m.HasNode():
 		return "is a witness: it has no node"

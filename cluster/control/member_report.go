@@ -39,7 +39,8 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	r := c.report(s)
 	gotFinalBlock := s.Lease.Released && missingFinal(s, c.last) && !missingFinal(s, r) // the next grant depends on it
 	if now != c.slot || differsMaterially(r, c.last) || gotFinalBlock {
-		c.last, c.slot = r, now
+		c.last = r
+		c.slot = now
 		c.cluster.Publish(r)
 	}
 	return c.untilSlot(now + 1), nil
@@ -90,16 +91,26 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if m.reader != nil {
 		r.Reader = new(m.reader())
 	}
-	n, g := m.node.View(), m.gate.View()
+	n := m.node.View()
+	g := m.gate.View()
 	r.Chain = n.ChainID[:min(len(n.ChainID), chainDigits)]
-	r.Node, r.Fit, r.Reason = n.State, n.Healthy, n.Reason
+	r.Node = n.State
+	r.Fit = n.Healthy
+	r.Reason = n.Reason
 	r.Working = n.Work != ""
-	r.Head, r.LIB, r.Paused, r.Peers = n.Head, n.LIB, n.Paused || !n.PausedKnown, n.Peers
+	r.Head = n.Head
+	r.LIB = n.LIB
+	r.Paused = n.Paused || !n.PausedKnown
+	r.Peers = n.Peers
 	m.reported.add(g.Signed.Block)
 	m.reported.add(g.Confirmed)
-	r.Started, r.Signed, r.Confirmed, r.Sealed = g.Started, g.Signed.Block, g.Confirmed, g.Sealed
+	r.Started = g.Started
+	r.Signed = g.Signed.Block
+	r.Confirmed = g.Confirmed
+	r.Sealed = g.Sealed
 	if m.maySign(s.Lease, g) {
-		r.Epoch, r.LeaseEnd = s.Lease.Epoch, s.Lease.Last
+		r.Epoch = s.Lease.Epoch
+		r.LeaseEnd = s.Lease.Last
 	}
 	r.Signing, r.Admission, r.Forked = n.Signing, n.Admission, m.forked(s, n)
 	if isolation := m.isolation.Load(); isolation != nil {
@@ -112,15 +123,19 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	m.seenBlocks.recordSchedule(n)
 	r.Foreign, r.Unsure = m.foreignReport(s, n), m.foreignUnknownReason(s, n)
 	if r.Fit && MissesPeers(s, n) {
-		r.Fit, r.Reason = false, "its node has no p2p peers"
+		r.Fit = false
+		r.Reason = "its node has no p2p peers"
 	}
 	if m.busy.Load() {
-		r.Fit, r.Reason = false, "its node is being restarted"
+		r.Fit = false
+		r.Reason = "its node is being restarted"
 	}
 	r.Withheld, r.Finality, r.Watch = m.Withheld(), m.finality(n), m.watched()
 	r.Policy = finalizerPolicy(s, n)
 	if m.stopping.Load() {
-		r.Leaving, r.Fit, r.Reason = true, false, "its manager is stopping"
+		r.Leaving = true
+		r.Fit = false
+		r.Reason = "its manager is stopping"
 	}
 	return r
 }

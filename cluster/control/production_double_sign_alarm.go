@@ -62,8 +62,11 @@ func (c *doubleSignWatcher) add(b seenBlock) {
 // Reconcile checks the new blocks.
 func (c *doubleSignWatcher) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	c.mu.Lock()
-	pending, heard := c.pending, c.fromLog
-	c.pending, c.fromLog, c.epoch = nil, nil, s.Lease.Epoch
+	pending := c.pending
+	heard := c.fromLog
+	c.pending = nil
+	c.fromLog = nil
+	c.epoch = s.Lease.Epoch
 	c.mu.Unlock()
 	c.checkLoggedBlocks(ctx, s, heard)
 	if len(pending)+len(c.recent) == 0 {
@@ -96,7 +99,8 @@ func (c *doubleSignWatcher) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		// not applied yet. Since this alarm closes the gate permanently, it needs an up-to-date state.
 		try, cancel := context.WithTimeout(ctx, time.Second)
 		if err := c.cluster.Barrier(try); err != nil {
-			later, suspects = append(later, suspects...), nil
+			later = append(later, suspects...)
+			suspects = nil
 		}
 		cancel()
 		s, _ = c.cluster.View()
@@ -222,7 +226,7 @@ func (c *doubleSignWatcher) contradictedByGossip(ctx context.Context, b seenBloc
 // differs reports whether the block on the chain cannot be the one that was signed for its slot.
 func differs(signed, b chain.Block) bool {
 	return signed.Slot == b.Slot &&
-		(signed.Num != b.Num || len(signed.ID) == fullIDLength && !chain.SameID(signed.ID, b.ID))
+		(signed.Num != b.Num || (len(signed.ID) == fullIDLength && !chain.SameID(signed.ID, b.ID)))
 }
 
 // alarm closes the gate permanently, counts the block, and adds an alarm to the history.

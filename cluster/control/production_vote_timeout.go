@@ -105,7 +105,8 @@ func (m *Manager) setPauseReason(why *string) {
 
 // memberWithHigherLIB returns a fit member whose node sees newer final blocks than this one; "" if there is none.
 func (m *Manager) memberWithHigherLIB(s *fsm.State) string {
-	peers, lib := m.cluster.Peers(), m.node.View().LIB
+	peers := m.cluster.Peers()
+	lib := m.node.View().LIB
 	const ahead = 10 // in blocks; a report may be half a second old
 	for _, c := range Rank(s, peers, m.now(), false) {
 		if c.Fit && c.ID != m.id && peers[c.ID].Report.LIB > lib+ahead {
