@@ -68,7 +68,8 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 // it during steps that must not be interrupted.
 func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOperation {
 	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
-	step, head := o.Current().Name, m.headNum(s)
+	step := o.Current().Name
+	head := m.headNum(s)
 	atFork := (step == fsm.StepArm || step == fsm.StepFork) && len(o.Roll.Done) == 0 &&
 		(head == 0 || head+minForkLeadBlocks > o.Roll.Upgrade.AtBlock)
 	if atFork || s.Understood(c) != nil {
@@ -82,7 +83,8 @@ func (p *planView) cancelIsDue() bool { return p.op.EndBy != 0 && p.millis() > p
 
 // canceledText describes the state that an operation leaves behind if it ends now.
 func canceledText(s *fsm.State, o fsm.Operation) string {
-	text, step := "by an operator", o.Current()
+	text := "by an operator"
+	step := o.Current()
 	list := func(prefix string, ids []string) {
 		if len(ids) > 0 {
 			text += prefix + strings.Join(ids, ", ")
@@ -95,7 +97,7 @@ func canceledText(s *fsm.State, o fsm.Operation) string {
 		list(": ", r.Done)
 		list("; rolled back: ", r.Undone)
 		list("; not done: ", slices.DeleteFunc(s.Left(o), func(id string) bool {
-			return slices.Contains(r.Undone, id) || interrupted && id == step.Assignee
+			return slices.Contains(r.Undone, id) || (interrupted && id == step.Assignee)
 		}))
 		if holder := s.Lease.Holder; step.Name == fsm.StepHandOver && o.ChangedAt(holder) != 0 {
 			text += "; " + holder + " stays the holder, with the change, until you run roundtable handoff MEMBER"

@@ -40,7 +40,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	reason, restore := c.backups.Dirty()
 	if !restore {
 		if c.node.View().State == "running" { // do not reset on every start attempt
-			c.alarm, c.tries = "", 0
+			c.alarm = ""
+			c.tries = 0
 		}
 		return dirtyCheckInterval, nil
 	}
@@ -70,7 +71,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.tries++
 	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository,
 		Limit: c.taskLimit(fsm.KindRestore, 0).Milliseconds()}
-	if t.Prompt = s.MayRestorePromptly(c.id, c.now().UnixMilli()); s.Understood(fsm.StartOperation{Task: &t}) != nil {
+	t.Prompt = s.MayRestorePromptly(c.id, c.now().UnixMilli())
+	if s.Understood(fsm.StartOperation{Task: &t}) != nil {
 		t.Prompt = false
 	}
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
@@ -148,7 +150,7 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 		return b.Of.ChainID == s.Cluster.ChainID && slices.Contains(repositories, b.Repository) &&
 			history.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head)
 	}
-	avoid := func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest }
+	avoid := func(b fsm.Backup) bool { return failed[b.ID] || (newest != 0 && b.Of.Head > newest) }
 	good := func(b fsm.Backup) bool {
 		return wanted(b) && !avoid(b) && !b.Suspect && nodeformat.Reads(s.Members[member].Node, b.Copies, b.Of.Version)
 	}
@@ -189,7 +191,8 @@ func BestBackup(s *fsm.State, wanted, avoid func(fsm.Backup) bool) (best fsm.Bac
 		if !ok || cmp.Or(
 			control.CompareBool(best.Suspect, b.Suspect), control.CompareBool(avoid(best), avoid(b)), control.CompareBool(best.Operation == 0, b.Operation == 0),
 			cmp.Compare(b.Of.Head, best.Of.Head), cmp.Compare(b.Created, best.Created), cmp.Compare(id, best.ID)) > 0 {
-			best, ok = b, true
+			best = b
+			ok = true
 		}
 	}
 	return best, ok

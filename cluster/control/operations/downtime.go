@@ -37,7 +37,8 @@ func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members 
 	if downtime.Accepted(ctx) {
 		return nil
 	}
-	id, cost := s.OnlyNode(), "your slots are missed"
+	id := s.OnlyNode()
+	cost := "your slots are missed"
 	if id == "" {
 		if !slices.ContainsFunc(members, func(id string) bool { return id != "" }) {
 			members = s.MemberIDs()
@@ -84,7 +85,8 @@ func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fs
 			return control.Refuse(refusal, reason, rollHint)
 		}
 		roll.Downtime = true
-		if reason = m.rollRequestBlocker(s, roll); reason != "" {
+		reason = m.rollRequestBlocker(s, roll)
+		if reason != "" {
 			return control.Refuse(refusal, reason, rollHint)
 		}
 		return m.askForDowntime(ctx, s, roll.Members...)

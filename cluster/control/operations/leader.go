@@ -137,7 +137,7 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 func (c *operationLeader) handoffKey(s *fsm.State, o fsm.Operation) string {
 	newest := uint64(0)
 	for _, child := range s.Operations {
-		if child.Parent == o.ID || !o.Disruptive() && child.Handoff != nil {
+		if child.Parent == o.ID || (!o.Disruptive() && child.Handoff != nil) {
 			newest = max(newest, child.ID)
 		}
 	}

@@ -139,7 +139,8 @@ type armedRun struct{ operation, run, resumes uint64 }
 
 // standAside keeps the node of a member that has no part in a hard fork from passing the block with the old version.
 func (c *rollingMember) standAside(ctx context.Context, s *fsm.State, fork fsm.Operation) (time.Duration, error) {
-	u, node := fork.Roll.Upgrade, c.node.View()
+	u := fork.Roll.Upgrade
+	node := c.node.View()
 	if node.Head.Num >= u.AtBlock && c.lease.Holds(s.Lease) {
 		return armPollInterval, c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", u.AtBlock))
 	}

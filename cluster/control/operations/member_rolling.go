@@ -113,7 +113,8 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 	case j.kind == fsm.KindRollout && j.step == fsm.StepRestart:
 		config = j.roll.Configs[c.id]
 	case j.step == fsm.StepUndo:
-		tag, config = want.Tag, want.Config
+		tag = want.Tag
+		config = want.Config
 	default: // a plain restart also corrects a version or configuration left wrong while this member was away
 		if !runsWrong(want, fsm.Runs{Tag: view.Runs, Config: view.Config}) {
 			o, _ := s.Operation(j.op)
@@ -127,7 +128,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		}
 		return tag, config, true
 	}
-	same := (tag == "" || view.Tag == tag && view.Runs == tag) && (config == "" || config == view.Config)
+	same := (tag == "" || (view.Tag == tag && view.Runs == tag)) && (config == "" || config == view.Config)
 	return tag, config, down || !same
 }
 
@@ -162,7 +163,8 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 		what += "; " + snapshotNote
 	}
 	if err == nil && j.kind == fsm.KindRestart && c.gotNewProgram(j) {
-		what, j.resultCause = "runs the new program, "+c.node.View().Version, fsm.CauseNewProgram
+		what = "runs the new program, " + c.node.View().Version
+		j.resultCause = fsm.CauseNewProgram
 	}
 	if err == nil && warning != "" {
 		what += "; " + warning
@@ -334,7 +336,8 @@ const armPollInterval = 50 * time.Millisecond
 // after every restart or resume, since both cancel the pause.
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
-	armedFor, failed := struct{ run, resumes uint64 }{}, ""
+	armedFor := struct{ run, resumes uint64 }{}
+	failed := ""
 	lastUp := c.now()
 	for c.node.View().Head.Num < at {
 		if !slices.Contains(downStates, c.node.View().State) {

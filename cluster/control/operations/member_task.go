@@ -395,7 +395,9 @@ const CatalogueReserve = 64
 // accepts them. They are added as pinned.
 func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	s, _ := c.cluster.View()
-	cataloged, pinned, refusals := 0, 0, []string{}
+	cataloged := 0
+	pinned := 0
+	refusals := []string{}
 	var unknown []fsm.Backup
 	var elsewhere []fsm.Backup // the catalogue lists them in another repository
 	var newer []int            // for each known backup, how many unknown ones came before it
@@ -494,8 +496,10 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	var at []int // index in list
 	for i, b := range list {
 		// The state machine refuses backups of other chains.
-		if refused[i] = checkPlausible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
-			toInspect, at = append(toInspect, b), append(at, i)
+		refused[i] = checkPlausible(b)
+		if refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
+			toInspect = append(toInspect, b)
+			at = append(at, i)
 		}
 	}
 	if len(toInspect) == 0 {

@@ -33,7 +33,8 @@ func isOptional(o fsm.Operation) bool {
 
 // givesWayTo reports whether the operation that is being planned must end for a hard fork.
 func (p *planView) givesWayTo(fork fsm.Operation) bool {
-	head, at := p.bestHeadNum(), fork.Roll.Upgrade.AtBlock
+	head := p.bestHeadNum()
+	at := fork.Roll.Upgrade.AtBlock
 	switch {
 	case head == 0 || fork.ID == p.op.ID || fork.Current().Name == fsm.StepQueued:
 		return false

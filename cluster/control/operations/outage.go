@@ -28,7 +28,8 @@ func (p *planView) noneIsFit() bool {
 		if !m.MaySign() || !p.alive(id) {
 			continue
 		}
-		if heard = true; p.unfitReason(id) == "" {
+		heard = true
+		if p.unfitReason(id) == "" {
 			return false
 		}
 	}
@@ -40,11 +41,11 @@ func (p *planView) noneIsFit() bool {
 // does not justify a rebuild or the loss of the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
-	askedSince := p.requested || p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last
+	askedSince := p.requested || (p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last)
 	if !askedSince || p.state.Cluster.NoProducer || p.state.Yielded != nil {
 		return false
 	}
-	return p.leaseLongVacant() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
+	return p.leaseLongVacant() || ((!l.Open() || p.slot() > l.Last+1) && p.noneIsFit())
 }
 
 // firstToRestart returns the member whose node is restarted first in an outage; "" if there is no outage. It never
@@ -57,7 +58,7 @@ func (p *planView) firstToRestart(ids []string) string {
 		return ""
 	}
 	ids = slices.DeleteFunc(p.weakestFirst(ids), func(id string) bool {
-		return id == p.holder || !p.state.Members[id].MaySign() || !p.alive(id) || !asked && !p.down(id)
+		return id == p.holder || !p.state.Members[id].MaySign() || !p.alive(id) || (!asked && !p.down(id))
 	})
 	if len(ids) == 0 {
 		return ""

@@ -100,14 +100,17 @@ const nothingToVerify = "there is no backup to verify"
 
 // start returns the plan's operation, and any reason why it cannot start now.
 func (in fireInput) start() (*fsm.StartOperation, string) {
-	p, t := in.plan, in.plan.Task
+	p := in.plan
+	t := in.plan.Task
 	t.Plan, t.Avoid = p.ID, in.membersToAvoid()
 	t.Limit = cmp.Or(t.Limit, in.limit.Milliseconds())
 	switch p.Name {
 	case fsm.KindBackup:
 		t.Backup = in.id
 	case fsm.KindVerify:
-		if t.Backup, t.Copies = in.backupToVerify(), ""; t.Backup == "" {
+		t.Backup = in.backupToVerify()
+		t.Copies = ""
+		if t.Backup == "" {
 			return nil, nothingToVerify
 		}
 	}
@@ -119,7 +122,7 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	// If no other standby is available, fall back to a member that failed earlier. A retry uses the holder instead, if
 	// it can.
 	member, _, reason := in.choose(p.Name, t)
-	if len(t.Avoid) > 0 && (reason != "" || member == in.holder && in.retry == nil) {
+	if len(t.Avoid) > 0 && (reason != "" || (member == in.holder && in.retry == nil)) {
 		t.Avoid = nil
 		_, _, reason = in.choose(p.Name, t)
 	}
@@ -159,7 +162,7 @@ func (in fireInput) backupToVerify() string {
 func nextToVerify(s *fsm.State, t fsm.Task, kind string) string {
 	best := fsm.Backup{}
 	verified := func(b fsm.Backup) int64 {
-		if t.Trial && !b.Trial || b.Suspect {
+		if (t.Trial && !b.Trial) || b.Suspect {
 			return 0
 		}
 		return b.Verified

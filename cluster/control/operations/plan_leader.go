@@ -59,9 +59,11 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		}
 		fire, reason := planFire(c.fireInputFor(s, plan, c.since))
 		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
-			fire, reason = nil, globalReason
+			fire = nil
+			reason = globalReason
 		} else if fire != nil && now.Before(refused.at) {
-			fire, reason = nil, refused.reason
+			fire = nil
+			reason = refused.reason
 		}
 		reasons[id] = reason
 		if fire == nil {

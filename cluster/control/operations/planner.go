@@ -50,7 +50,8 @@ type planView struct {
 
 func newPlanView(in planInput) planView {
 	p := planView{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
-	if p.downtimeAccepted = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.downtimeAccepted {
+	p.downtimeAccepted = in.state.MayInterrupt(in.op)
+	if in.state.Lease.Open() && !p.downtimeAccepted {
 		p.holder = in.state.Lease.Holder
 	}
 	return p

@@ -66,7 +66,7 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 // needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was yielded to an
 // outside node, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
-	return p.state.Cluster.NoProducer || p.downtimeAccepted || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
+	return p.state.Cluster.NoProducer || p.downtimeAccepted || (p.state.Yielded != nil && p.holder == "") || p.nothingToProtect()
 }
 
 // notProducingReason returns why production is not reliable now, or "".

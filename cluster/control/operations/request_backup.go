@@ -120,7 +120,8 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		}
 	}
 	if t.Repository == "" {
-		if t.Repository = m.defaultRepository(); t.Repository == "" {
+		t.Repository = m.defaultRepository()
+		if t.Repository == "" {
 			return 0, noDefaultRepository(m.repositories())
 		}
 	}
@@ -136,7 +137,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
 	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // a restore implies consent to stop the node
 	onlyProducer := t.Given && s.OnlyNode() == t.Member && m.lease.Holds(s.Lease)
-	if onlyProducer || kind == fsm.KindBackup && m.needsDowntime(s, *t) {
+	if onlyProducer || (kind == fsm.KindBackup && m.needsDowntime(s, *t)) {
 		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
 			return err
 		}

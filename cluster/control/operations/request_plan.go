@@ -40,7 +40,8 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	switch {
 	case p.Due != 0 || p.DueBlock != 0: // set by the caller
 	case sameSchedule && !old.Disabled:
-		p.Due, p.DueBlock = old.Due, old.DueBlock
+		p.Due = old.Due
+		p.DueBlock = old.DueBlock
 	default:
 		var err error
 		if p.Due, p.DueBlock, err = m.firstDue(s, p); err != nil {
@@ -110,7 +111,7 @@ func (m *Coordinator) RunPlan(ctx context.Context, id, key string) (uint64, erro
 	err := m.retryCheck(ctx, func(s *fsm.State) error {
 		var reason string
 		start, reason = m.fireInputFor(s, p, time.Time{}).start()
-		if leader, _ := m.cluster.Leader(); start == nil || reason != "" && leader != "" {
+		if leader, _ := m.cluster.Leader(); start == nil || (reason != "" && leader != "") {
 			return control.Refuse(ErrBackupRefused, reason, rollHint)
 		}
 		return nil

@@ -187,7 +187,7 @@ func (m *Coordinator) awaitOverlayReports(ctx context.Context) *fsm.State {
 		s, _ := m.cluster.View()
 		reported := waited >= editDetectionDelay || slices.ContainsFunc(slices.Collect(maps.Values(s.Homes)), pending)
 		p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-		if reported && len(p.readingOverlay()) == 0 || !control.Sleep(ctx, stopPollInterval) {
+		if (reported && len(p.readingOverlay()) == 0) || !control.Sleep(ctx, stopPollInterval) {
 			return s
 		}
 	}
@@ -197,7 +197,8 @@ func (m *Coordinator) startRolling(
 	ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string,
 ) (uint64, error) {
 	s, _ := m.cluster.View()
-	if c.Roll.OnEvidence = c.Name == fsm.KindRollout; s.Understood(c) != nil {
+	c.Roll.OnEvidence = c.Name == fsm.KindRollout
+	if s.Understood(c) != nil {
 		c.Roll.OnEvidence = false
 	}
 	c.Queue = queue > 0

@@ -57,5 +57,5 @@ func (c *snapshotRestores) saveSource(t fsm.Task, r capability.SnapshotRestore) 
 func (c *snapshotRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()
-	return proposing || o.Outcome == fsm.Running && o.Task.Backup == id
+	return proposing || (o.Outcome == fsm.Running && o.Task.Backup == id)
 }

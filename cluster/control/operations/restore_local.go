@@ -126,7 +126,8 @@ func (c *snapshotRestores) report(percent int, text string) {
 	if !c.local.Strict && text != part.Text && percent < 100 {
 		c.local.Deadline = c.now().UnixMilli() + c.local.Task.Limit
 	}
-	part.Percent, part.Text = percent, text
+	part.Percent = percent
+	part.Text = text
 }
 
 // run performs local restores until ctx is canceled. It also removes their leftovers, since the usual cleanup needs a
@@ -194,7 +195,8 @@ func (c *snapshotRestores) withDeadline(ctx context.Context) (_ context.Context,
 	c.cancel = cancel
 	c.mu.Unlock()
 	check := func() {
-		o, n := c.Local(), c.node.View()
+		o := c.Local()
+		n := c.node.View()
 		deadline := o.Deadline
 		if step := o.Current(); step.Name == fsm.StepReplace {
 			c.report(step.Parts[0].Percent, cmp.Or(n.Work, step.Parts[0].Text))
@@ -289,8 +291,10 @@ func (c *snapshotRestores) finish(err error) {
 	part.Ended = o.Ended
 	switch {
 	case err == nil:
-		o.Outcome, o.Reason = fsm.Done, "the node is up; without a majority, a restore does not wait for it to catch up"
-		part.Percent, part.Text = 100, restoredFromSnapshot
+		o.Outcome = fsm.Done
+		o.Reason = "the node is up; without a majority, a restore does not wait for it to catch up"
+		part.Percent = 100
+		part.Text = restoredFromSnapshot
 	case errors.Is(err, errCanceled):
 		o.Outcome, o.Reason = fsm.Canceled, hint.Text(err)
 	default:

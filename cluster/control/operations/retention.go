@@ -150,12 +150,14 @@ func planSweep(s *fsm.State, now time.Time) []string {
 
 // nextSweep returns the earliest time of a repository's next automatic sweep.
 func nextSweep(s *fsm.State, repository string) time.Time {
-	failures, ended := 0, int64(0)
+	failures := 0
+	ended := int64(0)
 	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind != fsm.KindSweep || o.Task == nil || o.Task.Repository != repository || o.Outcome == fsm.Running {
 			continue
 		}
-		if ended = cmp.Or(ended, o.Ended); o.Outcome == fsm.Done {
+		ended = cmp.Or(ended, o.Ended)
+		if o.Outcome == fsm.Done {
 			break
 		}
 		failures++

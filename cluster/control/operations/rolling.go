@@ -196,7 +196,7 @@ func (p *rollPlan) planAfterStaging() decision {
 	case u.HardFork && head+minForkLeadBlocks > u.AtBlock:
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
 	case !waited && u.HardFork && head+armBlocks < u.AtBlock,
-		!waited && (!u.HardFork && u.AtBlock != 0 || u.Feature != "" || u.Row != nil):
+		!waited && ((!u.HardFork && u.AtBlock != 0) || u.Feature != "" || u.Row != nil):
 		return p.advanceTo(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {

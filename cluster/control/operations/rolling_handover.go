@@ -35,7 +35,8 @@ func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) 
 		if !p.isOwnHandoff(o) || o.Outcome == fsm.Running {
 			continue
 		}
-		if last = o; o.Outcome == fsm.Done {
+		last = o
+		if o.Outcome == fsm.Done {
 			failed = nil
 		} else {
 			failed = append(failed, o.Handoff.To)
@@ -47,7 +48,8 @@ func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) 
 // successor returns the best member to hand production to, "" for none. Preferred members come first, then those that
 // have not been tried. Members that an operator excluded from production are never chosen.
 func (p *rollPlan) successor(tried, preferred []string) string {
-	best, rank := "", 0
+	best := ""
+	rank := 0
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
 		if !c.Fit || c.ID == p.holder || !p.heardRecently(c.ID) {
 			continue
@@ -62,7 +64,8 @@ func (p *rollPlan) successor(tried, preferred []string) string {
 			r++
 		}
 		if r > rank {
-			best, rank = c.ID, r
+			best = c.ID
+			rank = r
 		}
 	}
 	return best
@@ -179,7 +182,8 @@ func (p *rollPlan) displacedHolder() (id string) {
 			continue
 		}
 		if id == "" {
-			id, epoch = o.Handoff.From, o.Handoff.Epoch
+			id = o.Handoff.From
+			epoch = o.Handoff.Epoch
 		}
 		epoch++
 	}

@@ -230,7 +230,7 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 
 // stabilityDeadline returns the earliest time at which an operation may expire, allowing for nodes to prove stable.
 func (p *planView) stabilityDeadline() (deadline int64) {
-	if !p.op.Rolling() || p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes) {
+	if !p.op.Rolling() || (p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes)) {
 		return 0
 	}
 	deadline = p.windowDeadline()

@@ -130,7 +130,7 @@ func (p *rollPlan) checkTrial() (d decision, ok bool) {
 	if id, fault := p.windowFault(); fault != "" {
 		return p.blame(id, fault), true
 	}
-	if away, back := p.trialHandoffs(spared); back > 0 || away >= maxHandOverTries && p.holder == spared {
+	if away, back := p.trialHandoffs(spared); back > 0 || (away >= maxHandOverTries && p.holder == spared) {
 		return p.undo("no changed node has stayed the holder long enough to prove itself"), true
 	}
 	return d, false
@@ -196,7 +196,7 @@ func (p *rollPlan) trialHandoffs(spared string) (away, back int) {
 
 // returnProductionFirst delays a failure or a rollback until the spared member is the holder again, if possible.
 func (p *rollPlan) returnProductionFirst(d decision) decision {
-	fails := d.finish != nil && d.finish.Outcome == fsm.Failed || d.advance != nil && d.advance.Fault != ""
+	fails := (d.finish != nil && d.finish.Outcome == fsm.Failed) || (d.advance != nil && d.advance.Fault != "")
 	spared := p.sparedMember()
 	if !fails || spared == "" {
 		return d
@@ -211,22 +211,24 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 // trialUpdate returns an entry that ends a member's trial, or records that its node crashed after the operation ended;
 // nil if its report calls for neither.
 func (p *planView) trialUpdate(id string) fsm.Command {
-	t, reported, runs := p.state.TrialOf(id), p.peers[id].Report.Stability, p.state.Homes[id].Runs
+	t := p.state.TrialOf(id)
+	reported := p.peers[id].Report.Stability
+	runs := p.state.Homes[id].Runs
 	o, listed := p.state.Operation(t.Operation)
-	if _, working := p.state.Working(id); t.Operation == 0 || working || listed && o.Outcome == fsm.Running {
+	if _, working := p.state.Working(id); t.Operation == 0 || working || (listed && o.Outcome == fsm.Running) {
 		return nil
 	}
 	recent := p.millis()-t.Since < maxStabilityWait.Milliseconds()
 	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
 	runsChange := runs.Tag == t.Tag && runs.Config == t.Config &&
-		(reported.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
+		(reported.ChangedAt <= o.Ended || (o.Kind == fsm.KindUpgrade && recent))
 	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && runsChange
 	// A standby may not get to sign a window for months. By then, a crash cannot be blamed on its last change.
 	awaitsWindow := reported.Untried && trial.InSchedule(p.state) && recent
 	switch {
 	case crashed && listed && o.Kind != fsm.KindRestart && slices.Contains(o.Roll.Done, id) && o.Roll.Crashed[id] == "":
 		return fsm.NoteCrash{ID: o.ID, Member: id, Exit: reported.Exit}
-	case !p.alive(id) || reported.Unproven || awaitsWindow || t.Failed && reported.Untried:
+	case !p.alive(id) || reported.Unproven || awaitsWindow || (t.Failed && reported.Untried):
 		return nil
 	}
 	return fsm.EndTrial{Member: id, Operation: t.Operation}

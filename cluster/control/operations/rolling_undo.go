@@ -18,7 +18,8 @@ func (p *rollPlan) undo(fault string) decision {
 		}
 		return p.finish(fsm.Failed, fault)
 	}
-	first, gone := p.failing(), []string(nil)
+	first := p.failing()
+	gone := []string(nil)
 	if p.millis() > p.since.Add(newLeaderGrace).UnixMilli() { // an absent member is rolled back when it returns
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
@@ -75,7 +76,7 @@ func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
 		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
 		blamed := p.roll.Verdict != nil && p.roll.Verdict.Member == id
-		return p.crashOf(id) == "" && !blamed || hadVersion
+		return (p.crashOf(id) == "" && !blamed) || hadVersion
 	})
 	for _, step := range p.op.Steps {
 		if !opstep.Of(step.Name).Applies() {

@@ -44,7 +44,8 @@ func (*rolloutController) Name() string { return "rollout" }
 
 // Reconcile starts the rollout that planRollout returns, once any crashes that would rule it out are in the raft log.
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, peers := c.now(), c.cluster.Peers()
+	now := c.now()
+	peers := c.cluster.Peers()
 	view := newPlanView(planInput{state: s, peers: peers, at: now})
 	for _, id := range s.MemberIDs() {
 		if command := view.trialUpdate(id); command != nil && s.Understood(command) == nil {
@@ -53,7 +54,8 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	}
 	offers := withoutUnique(s, peers, planRollout(s, peers, now))
 	if !maps.Equal(offers, c.offers) {
-		c.offers, c.since = offers, now
+		c.offers = offers
+		c.since = now
 	}
 	if len(offers) == 0 {
 		return 0, nil
@@ -143,7 +145,7 @@ func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
 // replacement; "" for none.
 func failedConfigMember(s *fsm.State) string {
 	for _, id := range s.MemberIDs() {
-		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
+		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || (h.Runs.Config == h.Refused && h.Runs.Offers == "")) {
 			return id
 		}
 		o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers)
@@ -158,14 +160,14 @@ func failedConfigMember(s *fsm.State) string {
 // to record that, any failure in the handover step counts, since another attempt may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
-	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
+	return (o.Roll.Verdict != nil && o.Outcome != fsm.Running) || (atHandOver && s.Understood(fsm.FailTrial{}) != nil)
 }
 
 // outcomeApplies reports whether a rollout's outcome applies to a member's pending configuration. Setting a new overlay
 // is a request to try again, so it clears earlier outcomes. Discarding an overlay does not, although it restores
 // earlier configurations.
 func outcomeApplies(s *fsm.State, o fsm.Operation, member string) bool {
-	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
+	return o.ID >= s.Cluster.Overlaid || (s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0)
 }
 
 // harmedNode reports whether a failed rollout has crashed or damaged a node, or kept it from starting, whether or not
@@ -197,9 +199,9 @@ func postponed(s *fsm.State, member, config string, now time.Time) bool {
 		return false
 	}
 	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
-	return last.Outcome == fsm.Canceled || last.Roll.Cancel && last.Outcome != fsm.Done ||
-		len(tries) > 0 &&
-			now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutRetryDelay, maxRolloutRetryDelay, len(tries)-1)
+	return last.Outcome == fsm.Canceled || (last.Roll.Cancel && last.Outcome != fsm.Done) ||
+		(len(tries) > 0 &&
+			now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutRetryDelay, maxRolloutRetryDelay, len(tries)-1))
 }
 
 // lastRollout returns the last rollout of a configuration to a member.
@@ -230,7 +232,7 @@ func (m *Coordinator) limit(asked time.Duration) time.Duration {
 
 // runsWrong reports whether a member runs the wrong version or configuration because it missed an operation's end.
 func runsWrong(want fsm.Home, runs fsm.Runs) bool {
-	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
+	return (want.Tag != "" && runs.Tag != want.Tag) || mustRevert(want, runs.Config)
 }
 
 // mustRevert reports whether a configuration was refused on a member that has an earlier one to revert to.
@@ -252,9 +254,12 @@ func (*wrongVersionController) Name() string { return "wrong version" }
 // Reconcile restarts at most one node.
 func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if c.since == nil {
-		c.since, c.next, c.tries = map[string]time.Time{}, map[string]time.Time{}, map[string]int{}
+		c.since = map[string]time.Time{}
+		c.next = map[string]time.Time{}
+		c.tries = map[string]int{}
 	}
-	now, peers := c.now(), c.cluster.Peers()
+	now := c.now()
+	peers := c.cluster.Peers()
 	busy := s.Cluster.Maintenance || disrupted(s)
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
@@ -263,7 +268,7 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 			delete(c.tries, id)
 			delete(c.next, id)
 		}
-		if busy || !runsWrong(h, h.Runs) || !p.Alive || p.Report.Incarnation != s.Members[id].Incarnation || s.Lease.Open() && s.Lease.Holder == id {
+		if busy || !runsWrong(h, h.Runs) || !p.Alive || p.Report.Incarnation != s.Members[id].Incarnation || (s.Lease.Open() && s.Lease.Holder == id) {
 			delete(c.since, id)
 			continue
 		}

@@ -85,7 +85,8 @@ var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, Rollo
 
 // memberRollout returns the status of a member that planRollout has skipped.
 func (p *planView) memberRollout(id string) RolloutStatus {
-	s, runs := p.state, p.state.Homes[id].Runs
+	s := p.state
+	runs := p.state.Homes[id].Runs
 	blocked := func(format string, args ...any) RolloutStatus {
 		return RolloutStatus{State: RolloutBlocked, Reason: fmt.Sprintf(format, args...)}
 	}

@@ -77,7 +77,7 @@ func (p *planView) acceptsLoss(id string) bool {
 // capability; otherwise "". It ignores which relays are in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
-		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
+		if (t.Member != "" && t.Member != id) || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
 			continue
 		}
 		if p.uniqueService(id) == "" {
@@ -118,7 +118,8 @@ func (p *planView) relayNotServing() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {
 			if p.peers[part.Member].Report.Unserved != "" && part.Ended >= last.Ended {
-				last, found = part, true
+				last = part
+				found = true
 			}
 		}
 	}

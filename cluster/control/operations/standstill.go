@@ -21,7 +21,7 @@ import (
 // serializeHalts delays a decision that would halt a second node, or move production while one is halted.
 func serializeHalts(in planInput, d decision) decision {
 	p := newPlanView(in)
-	if d.advance == nil || !opstep.Of(d.advance.Step).Halts && d.advance.Step != fsm.StepHandOver || p.outage() {
+	if d.advance == nil || (!opstep.Of(d.advance.Step).Halts && d.advance.Step != fsm.StepHandOver) || p.outage() {
 		return d
 	}
 	id := p.holder
@@ -82,7 +82,7 @@ func (p *planView) hasSnapshotTurn(id string) bool {
 // snapshotWaitReason describes a chain snapshot in progress that is not part of this operation; "" if there is none.
 func (p *planView) snapshotWaitReason() string {
 	for _, id := range p.state.MemberIDs() {
-		if o, halted := p.state.Halted(id); p.hasSnapshotTurn(id) || halted && o.ID != p.op.ID {
+		if o, halted := p.state.Halted(id); p.hasSnapshotTurn(id) || (halted && o.ID != p.op.ID) {
 			return fmt.Sprintf("waiting for %s to finish a chain snapshot", id)
 		}
 	}
@@ -127,7 +127,7 @@ func (p *planView) standbys(except string) (ids []string) {
 // expected to become fit.
 func (p *planView) expectsStandby(id string, expected func(id string) bool) bool {
 	fit := p.standbys("")
-	if len(fit) != 1 || id != p.holder && id != fit[0] {
+	if len(fit) != 1 || (id != p.holder && id != fit[0]) {
 		return false
 	}
 	return slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
@@ -170,7 +170,7 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 // acceptsStandstill reports whether a member takes local chain snapshots even if no other member can cover for it.
 // Configuring an interval counts as consent only for a relay, which has no slots to miss.
 func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
-	return own.AcceptDowntime || own.Chosen && m.Relay
+	return own.AcceptDowntime || (own.Chosen && m.Relay)
 }
 
 // planSnapshot decides whether a member takes a snapshot now.
@@ -178,7 +178,7 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	brief := own.Takes < briefSnapshotLimit
 	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
 	// A lone node counts as producing even after releasing the lease, since it gets it right back.
-	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
+	produces := id == p.holder || (p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil)
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
@@ -224,7 +224,7 @@ func (p *planView) isFarBehind(id string) bool {
 	}
 	_, awaited := p.state.Working(id)
 	covered := p.best+syncingSlots >= p.slot() && !awaited
-	return r.Head.Slot+daySlots < p.slot() || r.Head.Slot+syncingSlots < p.slot() && covered
+	return r.Head.Slot+daySlots < p.slot() || (r.Head.Slot+syncingSlots < p.slot() && covered)
 }
 
 // mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster has priority.
@@ -243,7 +243,8 @@ func canLogTurns(s *fsm.State, id string) bool {
 // member starves when snapshots take longer than their interval.
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
-	own, last := slices.Index(ids, id), p.state.Standstill
+	own := slices.Index(ids, id)
+	last := p.state.Standstill
 	if !canLogTurns(p.state, id) {
 		return int(p.at.UnixNano()/int64(min(clockTurnLength, every))%int64(len(ids))) == own
 	}

@@ -50,7 +50,8 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager process started this turn
 			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, caughtUpPeriod); return nil })
 		case snapshotDue(own, m.now()):
-			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
+			plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own)
+			if plan.now {
 				err = m.takeSnapshot(ctx, local, plan)
 			} else if plan.blocked != "" && !acceptsStandstill(s.Members[m.id], own) && m.isIrreplaceable(s) {
 				plan.blocked += "; " + snapshotConsentHint(s.Members[m.id])

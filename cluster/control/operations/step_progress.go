@@ -41,7 +41,8 @@ func waitsForNode(step string) bool {
 // observe records whether the run has advanced since the last call. It returns the run's progress, with a later
 // deadline if needed.
 func (c *stepRunner) observe(j *stepRun) progress {
-	p, n := j.progress(), c.node.View()
+	p := j.progress()
+	n := c.node.View()
 	advanced := p.percent > j.maxPercent
 	if waitsForNode(j.step) && !p.ended {
 		advanced = advanced || n.WorkedAt.After(j.workedAt)
@@ -49,7 +50,8 @@ func (c *stepRunner) observe(j *stepRun) progress {
 			p.text += " (" + n.Work + ")"
 		}
 	}
-	j.maxPercent, j.workedAt = max(j.maxPercent, p.percent), n.WorkedAt
+	j.maxPercent = max(j.maxPercent, p.percent)
+	j.workedAt = n.WorkedAt
 	if p.ended || !j.extends || time.Since(j.began) < min(j.timeLimit/4, time.Minute) { // most steps finish sooner
 		return p
 	}

@@ -67,7 +67,9 @@ func (j *stepRun) progress() progress {
 func (j *stepRun) report(percent int, text string) {
 	j.mu.Lock()
 	changed := j.current.text != text
-	j.current.percent, j.current.text, j.current.cause = min(max(percent, 0), 100), text, ""
+	j.current.percent = min(max(percent, 0), 100)
+	j.current.text = text
+	j.current.cause = ""
 	if text == holdsReason {
 		j.current.cause = fsm.CauseHoldsLease
 	}
@@ -109,14 +111,16 @@ func (j *stepRun) setResult(ctx context.Context, text string, err error) {
 	}
 	switch {
 	case err == nil:
-		j.current.percent, j.current.cause = 100, j.resultCause
+		j.current.percent = 100
+		j.current.cause = j.resultCause
 		return
 	case ctx.Err() != nil && last != "":
 		j.current.text, j.current.fault = last, j.timeoutFault()+": "+last
 	case ctx.Err() != nil:
 		j.current.fault = j.timeoutFault()
 	default:
-		j.current.text, j.current.fault = last, err.Error()
+		j.current.text = last
+		j.current.fault = err.Error()
 		var summarizer interface{ Summary() string }
 		if errors.As(err, &summarizer) {
 			j.current.summary = summarizer.Summary()

@@ -98,7 +98,8 @@ func (m *Coordinator) nextPart(s *fsm.State, matches func(fsm.Operation) bool, u
 			continue
 		}
 		if found.ID == 0 || urgency(o.Current().Name) > urgency(found.Current().Name) {
-			found, part = o, p
+			found = o
+			part = p
 		}
 	}
 	return found, part, found.ID != 0
@@ -126,7 +127,9 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 		ctx, cancel = j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)
 	}
 	j.current.percent = part.Percent
-	c.run, c.reported, c.reportedAt = j, progress{percent: part.Percent, text: part.Text}, time.Time{}
+	c.run = j
+	c.reported = progress{percent: part.Percent, text: part.Text}
+	c.reportedAt = time.Time{}
 	go func() {
 		defer c.wake()
 		defer close(j.done)
@@ -150,7 +153,8 @@ func (c *stepRunner) extraTime(o fsm.Operation) time.Duration {
 
 // report reports the run's result or, periodically, its progress.
 func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
-	j, now := c.run, c.now()
+	j := c.run
+	now := c.now()
 	p := c.observe(j)
 	switch {
 	case p.ended && c.hold("after "+j.step):
@@ -167,7 +171,8 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	if err != nil && !control.Refused(err) {
 		return 0, err
 	}
-	c.reported, c.reportedAt = p, now
+	c.reported = p
+	c.reportedAt = now
 	if err != nil && p.ended { // either the step is already over, or the FSM refuses the result
 		j.markRefused(err)
 	}
@@ -180,7 +185,9 @@ func (j *stepRun) markRefused(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.current.fault == "" {
-		j.current.fault, j.current.stored, j.current.damaged = "its result was rejected: "+err.Error(), nil, false
+		j.current.fault = "its result was rejected: " + err.Error()
+		j.current.stored = nil
+		j.current.damaged = false
 		j.current.remaining = 0
 	}
 }

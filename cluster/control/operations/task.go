@@ -180,7 +180,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 	}
 	var eligible, reasons []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
-		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() {
+		if (t.Member != "" && t.Member != id) || !p.state.Members[id].HasNode() {
 			continue
 		}
 		if why := p.unableReason(kind, t, id); why != "" {
@@ -348,10 +348,12 @@ func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bo
 	sched := s.Round.Schedule
 	n := len(sched)
 	isOurs := func(slot chain.Slot) bool { return s.Cluster.Ours(sched[slot.Owner(n)]) }
-	longest, run := 0, 0
+	longest := 0
+	run := 0
 	first := now.WindowFirst()
 	for i := range 2 * n { // twice, to see a gap across the end of a round
-		if run++; isOurs(first + chain.Slot(i)*chain.WindowSlots) {
+		run++
+		if isOurs(first + chain.Slot(i)*chain.WindowSlots) {
 			run = 0
 		}
 		longest = max(longest, run)
@@ -362,7 +364,8 @@ func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bo
 	case isOurs(now):
 		return false
 	default:
-		next, last := first, first
+		next := first
+		last := first
 		for !isOurs(next) {
 			next += chain.WindowSlots
 		}

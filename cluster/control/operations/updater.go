@@ -65,7 +65,8 @@ func (*updaterReporter) Name() string { return "home" }
 
 // Reconcile proposes the report if it has changed.
 func (c *updaterReporter) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	view, home := c.updater.View(), s.Homes[c.id]
+	view := c.updater.View()
+	home := s.Homes[c.id]
 	report := fsm.PutHome{Member: c.id, Runs: reportFor(view)}
 	if view.Replaces == home.Tag && view.Runs != "" && view.Runs == view.Tag {
 		report.Runs.Replaces = view.Replaces // or the leader would undo the switch
