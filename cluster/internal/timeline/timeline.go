@@ -71,7 +71,8 @@ func (r *Record) Hear(member string, run Run) {
 	if h.Run.First != run.First {
 		h.Before = h.Run.Last
 	}
-	if h.Run = run; r.Heard == nil {
+	h.Run = run
+	if r.Heard == nil {
 		r.Heard = map[string]Heard{}
 	}
 	r.Heard[member] = h
