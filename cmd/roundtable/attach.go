@@ -125,7 +125,8 @@ func runAttach(
 		if err != nil {
 			return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 		}
-		o.Member, cluster = join.Member, "the one at "+strings.Join(join.APIs, ", ")
+		o.Member = join.Member
+		cluster = "the one at " + strings.Join(join.APIs, ", ")
 	}
 	plan, err := attach.Look(ctx, steps.System, o)
 	if err != nil {
@@ -162,8 +163,12 @@ func runAttach(
 	}
 	l.NoProducer = plan.NoProducer
 	l.KeyFile = "" // the plan copies the keys, since the manager runs as another user
-	l.Attached, l.HTTP, l.P2P, l.Nodeos, l.NodeArgs, l.Producers = plan, plan.HTTP, plan.P2P, plan.Program,
-		plan.Settings.Args, plan.Producers
+	l.Attached = plan
+	l.HTTP = plan.HTTP
+	l.P2P = plan.P2P
+	l.Nodeos = plan.Program
+	l.NodeArgs = plan.Settings.Args
+	l.Producers = plan.Producers
 	err = withLock(ctx, steps, func(ctx context.Context) error {
 		return steps.Attach(ctx, plan, func() error { return setup.Attach(ctx, con.setupHost(), l) })
 	}, home, plan.Node.DataDir)
@@ -214,7 +219,8 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 	if err := given.Check(); err != nil {
 		return err
 	}
-	l.Advertise, l.KeyFile = given.Advertise, given.KeyFile
+	l.Advertise = given.Advertise
+	l.KeyFile = given.KeyFile
 	return nil
 }
 

@@ -68,7 +68,8 @@ func stateOf(o wire.Overview) attach.State {
 	if f := o.Finality; f != nil {
 		s.VotesOutside = f.State == "active" && f.Member == ""
 	}
-	voters, otherVotes := 0, 0
+	voters := 0
+	otherVotes := 0
 	for _, peer := range o.Members {
 		if peer.Fit {
 			s.Fit, s.Lease.Fit = peer.ID, s.Lease.Fit || peer.ID == s.Lease.Holder
@@ -78,7 +79,10 @@ func stateOf(o wire.Overview) attach.State {
 			voters++
 		}
 		if peer.ID == o.Member {
-			s.Voter, s.Node, s.Ready, s.Reason = votes, peer.Node, peer.Fit, peer.Reason
+			s.Voter = votes
+			s.Node = peer.Node
+			s.Ready = peer.Fit
+			s.Reason = peer.Reason
 			continue
 		}
 		if votes && peer.Alive {
@@ -87,7 +91,8 @@ func stateOf(o wire.Overview) attach.State {
 		if peer.P2P != "" {
 			s.P2P = append(s.P2P, peer.P2P)
 		}
-		s.APIs, s.Finalizers[peer.ID] = append(s.APIs, peer.API), o.FinalizerKeys[peer.ID]
+		s.APIs = append(s.APIs, peer.API)
+		s.Finalizers[peer.ID] = o.FinalizerKeys[peer.ID]
 	}
 	s.Needed = s.Node != "" && len(o.Members) > 1 && otherVotes <= voters/2
 	return s
@@ -131,7 +136,8 @@ func (m *localMember) Remove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	self, result := o.Member, make(chan error, 1)
+	self := o.Member
+	result := make(chan error, 1)
 	remove := func() {
 		_, err := m.cl.RemoveMember(ctx, self)
 		result <- err
@@ -147,7 +153,8 @@ func (m *localMember) Remove(ctx context.Context) error {
 			if err == nil {
 				return nil
 			}
-			lastErr, pending = err, false
+			lastErr = err
+			pending = false
 		case <-tick.C:
 			now, err := m.cl.Overview(ctx)
 			if err == nil && !slices.ContainsFunc(now.Members, func(peer wire.Member) bool { return peer.ID == self }) {

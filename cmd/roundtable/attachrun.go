@@ -30,7 +30,8 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 	defer out.Close()
 	r.track(out.Name(), line)
 	c := exec.CommandContext(ctx, program, args...)
-	c.Stdout, c.Stderr = out, out
+	c.Stdout = out
+	c.Stderr = out
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	failed := child.Run(c, child.Options{NewSession: true, SpareGroup: true, User: child.UserOf(ctx)})
 	text, err := os.ReadFile(out.Name())
@@ -55,7 +56,8 @@ func (r *runner) track(file, line string) {
 	if r.open == nil {
 		r.open = map[string]string{}
 	}
-	if r.open[file] = line; line == "" {
+	r.open[file] = line
+	if line == "" {
 		delete(r.open, file)
 	}
 }
@@ -83,7 +85,9 @@ func lastLines(text string) string {
 // also catches SIGPIPE. Signals are caught rather than ignored, because children inherit ignored signals.
 func trapSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
+	signals := make(chan os.Signal, 1)
+	pipes := make(chan os.Signal, 1)
+	done := make(chan struct{})
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGTSTP)
 	signal.Notify(pipes, syscall.SIGPIPE) // keep going if stdout or stderr is closed
 	go func() {

@@ -63,7 +63,8 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 		if err != nil {
 			return err
 		}
-		views, bad := []repositoryCheck{}, 0
+		views := []repositoryCheck{}
+		bad := 0
 		for _, r := range list {
 			v := checkRepository(ctx, r)
 			if v.Problem != "" {

@@ -67,9 +67,11 @@ removed. Needs the operate role.`,
 	}
 	done := "is pinned: it does not expire"
 	if !pin {
-		c.Use, c.Short, c.Example = "unpin ID...", "Let pinned backups expire again", "roundtable backup unpin 20261121-033000-1a2b3c4d"
-		c.Long, done = "Unpins backups, so that retention rules and expiry times apply to them again. Needs the admin role.",
-			"is no longer pinned"
+		c.Use = "unpin ID..."
+		c.Short = "Let pinned backups expire again"
+		c.Example = "roundtable backup unpin 20261121-033000-1a2b3c4d"
+		c.Long = "Unpins backups, so that retention rules and expiry times apply to them again. Needs the admin role."
+		done = "is no longer pinned"
 	}
 	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return backupEdit{
@@ -160,7 +162,8 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 			abortErr = explainUnconfirmed(err, "roundtable backup list")
 			break
 		}
-		if responses = append(responses, raw); con.human() {
+		responses = append(responses, raw)
+		if con.human() {
 			con.out.Line("backup %s %s", v.Backup.ID, e.result(v.Backup))
 		}
 	}

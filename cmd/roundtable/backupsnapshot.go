@@ -19,9 +19,11 @@ import (
 // restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.
 func restoreArgs(cmd *cobra.Command, args []string) error {
 	snapshot := cmd.Flags().Changed("snapshot")
-	unused, problem := []string{"sha256", "accept-history-loss"}, "requires"
+	unused := []string{"sha256", "accept-history-loss"}
+	problem := "requires"
 	if snapshot {
-		unused, problem = []string{"url", "to", "key-file", "env-file"}, "cannot be combined with"
+		unused = []string{"url", "to", "key-file", "env-file"}
+		problem = "cannot be combined with"
 	}
 	const advice = "restore either a backup by its ID, or a chain snapshot with --snapshot FILE|URL"
 	for _, name := range unused {
@@ -104,7 +106,8 @@ func clientOf(ctx context.Context, cl *client.Client, member string) *client.Cli
 // printSnapshotHistoryImpact is like printHistoryImpact, for a snapshot whose block number is unknown until it is
 // fetched.
 func printSnapshotHistoryImpact(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
-	h, keeps := m.History, strings.Join(m.History.Keeps, ", ")
+	h := m.History
+	keeps := strings.Join(m.History.Keeps, ", ")
 	switch {
 	case req.ReplaceHistory:
 		con.err.Line("warning: this restore shortens the history of %s (%s): it %s", m.ID, keeps, h.Loss)

@@ -85,7 +85,9 @@ named by --to, which a node can then use as its data folder.`,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch {
 		case len(args) == 0:
-			snapshotReq.Limit, snapshotReq.Queue, snapshotReq.ReplaceHistory = req.Limit, req.Queue, req.ReplaceHistory
+			snapshotReq.Limit = req.Limit
+			snapshotReq.Queue = req.Queue
+			snapshotReq.ReplaceHistory = req.ReplaceHistory
 			return restoreSnapshot(cmd, con, cl, req.Member, snapshotReq)
 		case (from.url != "") != (folder != ""):
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",

@@ -98,7 +98,8 @@ func (r *clusterRow) ask(ctx context.Context, m machine) {
 	}
 	severity, text := worstAlert(alertsOf(o, localHome(cl)))
 	r.Cluster, r.State, r.Problem = o.Cluster, strings.ToLower(nagios[severity].word), exit.Scrub(text)
-	if r.Serving = o.Serving; isHeld(o.Lease) {
+	r.Serving = o.Serving
+	if isHeld(o.Lease) {
 		r.Holder = o.Lease.Holder
 	}
 }

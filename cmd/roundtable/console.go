@@ -34,7 +34,8 @@ type console struct {
 
 // newConsole validates the output flags. A command without them prints human-readable output.
 func newConsole(cmd *cobra.Command) (*console, error) {
-	con, color := &console{machine: machineOf(cmd), format: "table"}, "auto"
+	con := &console{machine: machineOf(cmd), format: "table"}
+	color := "auto"
 	if cmd.Flag("output") != nil {
 		con.format, color = stringFlag(cmd, "output"), stringFlag(cmd, "color")
 	}
@@ -47,7 +48,7 @@ func newConsole(cmd *cobra.Command) (*console, error) {
 	newPrinter := func(w io.Writer) *term.Printer {
 		p := &term.Printer{Writer: w, Width: term.Columns(w), Now: con.now}
 		supported := p.Width > 0 && con.getenv("NO_COLOR") == "" && con.getenv("TERM") != "dumb"
-		p.Color = color == "always" || color == "auto" && supported
+		p.Color = color == "always" || (color == "auto" && supported)
 		return p
 	}
 	con.out, con.err = newPrinter(con.stdout), newPrinter(con.stderr)
@@ -198,9 +199,11 @@ func (con *console) confirmWord(action string, question func() (text, word strin
 	if err != nil {
 		return err
 	}
-	prompt, accepted := " [y/N]", []string{"y", "yes"}
+	prompt := " [y/N]"
+	accepted := []string{"y", "yes"}
 	if word != "" {
-		prompt, accepted = fmt.Sprintf(" type %q:", word), []string{word}
+		prompt = fmt.Sprintf(" type %q:", word)
+		accepted = []string{word}
 	}
 	con.err.Ask(text + prompt)
 	answer, err := textlimit.ReadLine(con.stdin)

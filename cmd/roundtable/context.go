@@ -68,7 +68,8 @@ func contextListCommand() *cobra.Command {
 		return con.showValue(list, func(w *term.Printer) {
 			var rows [][]any
 			for _, c := range list {
-				current, name := "", any(c.Name)
+				current := ""
+				name := any(c.Name)
 				if c.Current {
 					current, name = "*", term.Bold.Paint(c.Name)
 				}

@@ -119,7 +119,7 @@ func listenDashboard(ctx context.Context, address string) (net.Listener, error) 
 
 func isLoopbackHost(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // dashboard serves the page and forwards its requests to the cluster.
@@ -205,7 +205,7 @@ func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
-	if err != nil || len(body) > 0 && !json.Valid(body) {
+	if err != nil || (len(body) > 0 && !json.Valid(body)) {
 		writeError(w, http.StatusBadRequest,
 			wire.Error{Code: wire.CodeBadInput, Message: "the request is not valid JSON", Hint: "reload the page"})
 		return
@@ -233,7 +233,8 @@ func leaderless(r *client.Response) bool {
 }
 
 func (d *dashboard) send(r *http.Request, body any) (*client.Response, error) {
-	ctx, uri := r.Context(), r.URL.RequestURI()
+	ctx := r.Context()
+	uri := r.URL.RequestURI()
 	d.discover(ctx)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return d.cl.Do(ctx, r.Method, uri, body, client.IdempotencyKey(cmp.Or(r.Header.Get("Idempotency-Key"), rand.Text())))

@@ -106,7 +106,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		return err
 	}
 	steps.NoSigner = o.noSigner || othersYielded(ctx, r)
-	program, image := r.Program, r.Image
+	program := r.Program
+	image := r.Image
 	to := ""
 	result := "The old node is running again, with its old configuration."
 	if r.Step == attach.Preparing {
@@ -116,7 +117,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 			return err
 		}
-		r.Program, r.Image = program, image
+		r.Program = program
+		r.Image = image
 		to, err = steps.Detach(ctx, r, o.keep)
 		return err
 	}, home, r.Data)

@@ -20,7 +20,7 @@ func bindWithDowntime[R any](
 	return func(ctx context.Context, opts ...client.Option) (wire.Started, error) {
 		started, err := send(ctx, *req, opts...)
 		refusal, refused := errors.AsType[*client.Error](err)
-		if !refused || refusal.Code != downtime.ErrUnconfirmed.Rule || !con.yes && term.Columns(con.stdin) == 0 {
+		if !refused || refusal.Code != downtime.ErrUnconfirmed.Rule || (!con.yes && term.Columns(con.stdin) == 0) {
 			return started, err
 		}
 		con.err.Line("%s", refusal.Message)

@@ -98,7 +98,8 @@ the drill.
 				if r.Runs > 0 {
 					reports = append(reports, r)
 				}
-				if failed = err; err != nil {
+				failed = err
+				if err != nil {
 					break
 				}
 			}

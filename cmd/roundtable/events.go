@@ -29,7 +29,7 @@ type eventFilter struct {
 
 func (f eventFilter) matches(id wire.Cursor, e wire.Event) bool {
 	at, err := time.Parse(time.RFC3339, e.At)
-	return id.Compare(f.after) > 0 && strings.HasPrefix(e.Kind, f.kind) && (f.from.IsZero() || err == nil && !at.Before(f.from))
+	return id.Compare(f.after) > 0 && strings.HasPrefix(e.Kind, f.kind) && (f.from.IsZero() || (err == nil && !at.Before(f.from)))
 }
 
 func addFilterFlags(cmd *cobra.Command, since, kind *string) {
@@ -74,7 +74,10 @@ func fetchHistory(ctx context.Context, fetch request[[]wire.Event]) (list []wire
 }
 
 func historyCommand() *cobra.Command {
-	limit, kind, from, incidents := 20, "", "", false
+	limit := 20
+	kind := ""
+	from := ""
+	incidents := false
 	cmd := remote(&cobra.Command{
 		Use: "history", Short: "Show past events, newest first", Args: onlyArgs("list"),
 		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
@@ -96,10 +99,12 @@ a failover or lost quorum, one per line.`,
 		if err != nil {
 			return err
 		}
-		list, lines := []wire.Event{}, []json.RawMessage{}
+		list := []wire.Event{}
+		lines := []json.RawMessage{}
 		for i, e := range all {
 			if len(list) < limit && filter.matches(wire.Cursor{Index: e.Index, Line: math.MaxInt32}, e) {
-				list, lines = append(list, e), append(lines, raw[i])
+				list = append(list, e)
+				lines = append(lines, raw[i])
 			}
 		}
 		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
@@ -155,7 +160,8 @@ func showPastEvents(ctx context.Context, con *console, cl *client.Client, filter
 		if e.Index != id.Index {
 			id = wire.Cursor{Index: e.Index}
 		}
-		if id.Line++; filter.matches(id, e) {
+		id.Line++
+		if filter.matches(id, e) {
 			if err := showEvent(con, id, e, raw[i]); err != nil {
 				return err
 			}

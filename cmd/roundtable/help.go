@@ -30,7 +30,7 @@ var commandOrder = []string{
 // commandsOf returns the subcommands that the help lists in a group.
 func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
 	list := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool {
-		return c.GroupID != group || !c.IsAvailableCommand() && c.Name() != "help"
+		return c.GroupID != group || (!c.IsAvailableCommand() && c.Name() != "help")
 	})
 	if group == "begin" || group == "daily" {
 		slices.SortStableFunc(list, func(a, b *cobra.Command) int {
@@ -94,7 +94,8 @@ func (p helpPage) wrapHanging(l string, indent int) string {
 	if length(l) <= p.width {
 		return l
 	}
-	wrap, room := term.WrapWords, p.width-indent
+	wrap := term.WrapWords
+	room := p.width - indent
 	if p.terminal {
 		wrap = term.Wrap
 	}

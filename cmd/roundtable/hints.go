@@ -46,7 +46,7 @@ func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
 	}
 	// selectInstance has turned ROUNDTABLE_INSTANCE into --home. The other variables apply to a pasted command too.
 	for _, flag := range []string{"instance", "home", "context", "server"} {
-		if value := given(flag); value != "" && (flag != "server" || cmd.Flag("ca") != nil && !strings.Contains(value, "@")) {
+		if value := given(flag); value != "" && (flag != "server" || (cmd.Flag("ca") != nil && !strings.Contains(value, "@"))) {
 			n.flag, n.flagArgs = flag, " --"+flag+" "+hint.Quote(value)
 			break
 		}

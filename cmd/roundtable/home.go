@@ -41,7 +41,8 @@ by default it keeps its name. Missing folders are created, and a program stays e
 file of that name moves to the home's "replaced" folder.`,
 		Example: "roundtable home put backup.key\nroundtable home put claim.toml jobs.d/\nroundtable home put - webhook",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
-		source, name := args[0], strings.Join(args[1:], "")
+		source := args[0]
+		name := strings.Join(args[1:], "")
 		if name == "" || strings.HasSuffix(name, "/") {
 			name += filepath.Base(source)
 		}

@@ -96,7 +96,9 @@ func checkOption(set func(o *setup.Options, answer string)) func(string) error {
 }
 
 func setProducers(o *setup.Options, answer string) {
-	if o.Producers, o.NoProducer = nil, answer == "-"; !o.NoProducer {
+	o.Producers = nil
+	o.NoProducer = answer == "-"
+	if !o.NoProducer {
 		o.Producers = strings.Fields(strings.ReplaceAll(answer, ",", " "))
 	}
 }
@@ -157,7 +159,10 @@ func checkSnapshot(source string) error {
 
 func checkJoinString(text string) error {
 	return checkOption(func(o *setup.Options, text string) {
-		o.Join, o.ID, o.Cluster, o.Producers = text, "", "", nil
+		o.Join = text
+		o.ID = ""
+		o.Cluster = ""
+		o.Producers = nil
 	})(text)
 }
 

@@ -40,7 +40,8 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 			}
 			return o, nil
 		}
-		key, flag := finalizerkey.Short(keys[i])+"...", instance.Flag(home)
+		key := finalizerkey.Short(keys[i]) + "..."
+		flag := instance.Flag(home)
 		switch standing := finalizerkey.StandingOf(home, keys[i]); {
 		case standing == finalizerkey.Taken:
 			return o, exit.New(exit.Failed,
@@ -49,7 +50,8 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 					" and run this command again, which generates a new key if none is left; "+
 					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
 		case waitingSince.IsZero():
-			waitingSince, lastUncheckedAt = con.now(), con.now()
+			waitingSince = con.now()
+			lastUncheckedAt = con.now()
 			con.printf("Waiting for the node to get the finalizer key %s, unless another node votes with it.", key)
 			con.printf("If finality needs this key and no other node has it, run: roundtable finalizer reset%s", flag)
 		case !standing.Usable() && con.now().Sub(waitingSince) < keyCheckTimeout:
@@ -67,6 +69,6 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 // uncheckedKeys returns the operator-supplied keys that are not known to be active.
 func uncheckedKeys(o wire.Overview, keys []string, generated string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		return key == generated || o.Finality != nil && o.Finality.Key == key
+		return key == generated || (o.Finality != nil && o.Finality.Key == key)
 	})
 }

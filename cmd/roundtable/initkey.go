@@ -60,7 +60,8 @@ func keysOnChain(ctx context.Context, address string, accounts []string) (keys [
 	var rawKeys []string
 	for _, p := range schedules.Active.Producers {
 		if slices.Contains(accounts, p.Name) {
-			rawKeys, scheduled = append(rawKeys, p.Keys...), true
+			rawKeys = append(rawKeys, p.Keys...)
+			scheduled = true
 		}
 	}
 	for _, account := range accounts {

@@ -51,7 +51,8 @@ func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Memb
 		for _, line := range page.Lines {
 			l.parseLine(line)
 		}
-		if l.next = page.Next; page.Next >= page.Newest {
+		l.next = page.Next
+		if page.Next >= page.Newest {
 			return
 		}
 	}
@@ -64,7 +65,8 @@ func (l *startLog) parseLine(line wire.LogLine) {
 			fields[m[1]], _ = strconv.Unquote(m[2])
 		}
 		if defect := fields[firststart.DefectKey]; defect != "" || line.Message == firststart.FetchingMessage {
-			l.defect, l.defectHint = defect, fields[firststart.DefectHintKey]
+			l.defect = defect
+			l.defectHint = fields[firststart.DefectHintKey]
 		}
 		return
 	}

@@ -49,7 +49,8 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	keepInstancePorts(cmd, &o)
 	v := interview{con, bufio.NewReader(con.stdin), o.Home}
 	host := con.setupHost()
-	host.Stdin, host.Overview = v.askJoin(o), localOverview
+	host.Stdin = v.askJoin(o)
+	host.Overview = localOverview
 	if o.Cluster != "" || o.Join != "" || !setup.IsComplete(o.Home) {
 		v.askCluster(&o)
 	}
@@ -180,7 +181,8 @@ func checkNewHost(ctx context.Context, con *console, doctorOpts doctor.Options) 
 	}
 	con.printf("Checking this host.")
 	report := doctor.Examine(ctx, doctorOpts)
-	if report.PrintProblems(con.out, false); report.Failed > 0 {
+	report.PrintProblems(con.out, false)
+	if report.Failed > 0 {
 		return exit.New(exit.Failed, "the service was not started", "fix the failed checks, and run this command again")
 	}
 	return nil
@@ -193,7 +195,8 @@ func printNextStep(con *console, home string, o wire.Overview) {
 		con.printf("\nRegister its finalizer key, on the machine with your wallet:")
 		con.printf("  %s\n", finalizerAction(o, "regfinkey", f.Key, f.Proof))
 	}
-	flag, wanted := instance.Flag(home), 3
+	flag := instance.Flag(home)
+	wanted := 3
 	if o.NoProducer {
 		wanted = 2
 	}

@@ -47,7 +47,8 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 	}
 	display := con.err.Progress()
 	defer display.Clear()
-	head, last := uint32(0), ""
+	head := uint32(0)
+	last := ""
 	var log startLog
 	for lastProgress, shown := con.now(), (time.Time{}); ; {
 		o, err := cl.Overview(ctx)
@@ -61,7 +62,9 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 		_, self := firststart.StageOf(o)
 		catchingUp := self.Head.Num > head && firststart.IsBehind(o, self)
 		downloading := self.Node == "stopped" && next.text != last
-		if head, last = self.Head.Num, next.text; catchingUp || downloading || self.Node == "starting" {
+		head = self.Head.Num
+		last = next.text
+		if catchingUp || downloading || self.Node == "starting" {
 			lastProgress = con.now()
 		}
 		if con.now().Sub(lastProgress) >= next.timeout {

@@ -32,7 +32,9 @@ reserve adds one slot to the cost of a failure within our window.`,
 }
 
 func roundCommand() *cobra.Command {
-	hours, days, from := false, false, ""
+	hours := false
+	days := false
+	from := ""
 	cmd := remote(&cobra.Command{
 		Use: "round", Short: "Show your producer's next window and its missed slots", Args: onlyArgs("show"),
 		Long: `Shows your producer's next window, the holder, the number of missed slots, and your last windows
@@ -43,7 +45,7 @@ A window is "not final" until it has been counted again on the irreversible chai
 the member that answers shows its "own count", or the time at which counting stopped.`,
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		if hours && days || from != "" && !hours && !days {
+		if (hours && days) || (from != "" && !hours && !days) {
 			return exit.Usagef("example: roundtable round --hours --since 3d", "--since needs just one of --hours and --days")
 		}
 		w, err := parseFilter(from, "", con.now())
@@ -94,7 +96,8 @@ func raftCommand() *cobra.Command {
 }
 
 func healthcheckCommand() *cobra.Command {
-	roles, role := []string{"live", "ready", "synced", "holder", "standby", "leader", "public", "yielded"}, ""
+	roles := []string{"live", "ready", "synced", "holder", "standby", "leader", "public", "yielded"}
+	role := ""
 	cmd := remote(&cobra.Command{
 		Use: "healthcheck", Aliases: []string{"health"}, Short: "Report one manager's health as an exit code", Args: cobra.NoArgs,
 		Example: "roundtable healthcheck --role ready --home /var/lib/roundtable",

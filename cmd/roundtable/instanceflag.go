@@ -32,7 +32,8 @@ func addInstanceFlags(cmd *cobra.Command) {
 // selectInstance turns --instance or ROUNDTABLE_INSTANCE into --home. Flags override the environment; conflicting flags
 // or conflicting variables are an error.
 func selectInstance(cmd *cobra.Command) error {
-	flag, m := cmd.Flag("instance"), machineOf(cmd)
+	flag := cmd.Flag("instance")
+	m := machineOf(cmd)
 	if flag == nil {
 		return nil
 	}

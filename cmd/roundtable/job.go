@@ -59,7 +59,9 @@ func jobToggleCommand(disable bool) *cobra.Command {
 range continues at its cursor. Needs the operate role.`,
 	}
 	if disable {
-		c.Use, c.Short, c.Example = "disable NAME", "Disable a job", "roundtable job disable claim"
+		c.Use = "disable NAME"
+		c.Short = "Disable a job"
+		c.Example = "roundtable job disable claim"
 		c.Long = "Disables a job, so that it does not run until it is enabled again. Running attempts continue. Needs the " +
 			"operate role."
 	}

@@ -75,14 +75,16 @@ func checkJobInput(cmd *cobra.Command, args []string) error {
 
 // readJobFile returns a file's contents as UTF-8, the only encoding that a JSON request can carry.
 func readJobFile(file string, stdin io.Reader) (string, error) {
-	name, input := "stdin", stdin
+	name := "stdin"
+	input := stdin
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
 			return "", exit.New(exit.Failed, err.Error(), "specify the job's TOML file, or - for stdin")
 		}
 		defer func() { _ = f.Close() }()
-		name, input = file, f
+		name = file
+		input = f
 	}
 	text, err := io.ReadAll(io.LimitReader(input, maxJobFileSize+1))
 	switch {

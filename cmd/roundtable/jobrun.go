@@ -83,7 +83,7 @@ func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, 
 	if err != nil {
 		return explainUnconfirmed(err, show)
 	}
-	if noWait || cmd.Flags().Changed("wait") && !shouldWait(cmd) {
+	if noWait || (cmd.Flags().Changed("wait") && !shouldWait(cmd)) {
 		return con.showLine(run, "a run of %s is queued; see its result with: %s", id, show)
 	}
 	if run.Result == nil {
@@ -113,7 +113,8 @@ func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (res
 			result = &job.Results[i]
 			return "", true, nil
 		}
-		if missedPolls++; hasRequests(job) {
+		missedPolls++
+		if hasRequests(job) {
 			missedPolls = 0
 		}
 		switch {
@@ -133,5 +134,5 @@ func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (res
 // hasRequests reports whether a requested run may be queued or in progress.
 func hasRequests(j wire.Job) bool {
 	return j.Queued > 0 ||
-		j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo)
+		(j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo))
 }

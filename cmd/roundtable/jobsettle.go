@@ -33,7 +33,7 @@ signed and sent again, so a wrong answer makes it take effect twice. Needs the o
 			return err
 		}
 		f := job.Firing
-		if f == nil || f.Doubt == "" && f.Transaction == "" {
+		if f == nil || (f.Doubt == "" && f.Transaction == "") {
 			return exit.New(exit.Failed, "no run of "+job.ID+" has an unknown outcome", "see: roundtable job show "+job.ID)
 		}
 		answer := "done: nothing is sent"

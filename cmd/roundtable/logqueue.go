@@ -64,7 +64,8 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 
 // flush waits up to logFlushTimeout for the queued lines to be written.
 func (q *logQueue) flush() {
-	marker, timeout := queuedLine{flushed: make(chan struct{})}, time.After(logFlushTimeout)
+	marker := queuedLine{flushed: make(chan struct{})}
+	timeout := time.After(logFlushTimeout)
 	select {
 	case q.lines <- marker:
 	case <-timeout:

@@ -245,7 +245,8 @@ func tryEachServer[T any](ctx context.Context, cl *client.Client, member string,
 			rank = 3
 		}
 		if rank > best {
-			best, failure = rank, err
+			best = rank
+			failure = err
 		}
 	}
 	return result, cmp.Or(failure, ctx.Err())

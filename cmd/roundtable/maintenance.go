@@ -109,7 +109,8 @@ fixed.`,
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return change(cmd.Context(), con, bind(cl.TransferLeadership, wire.TransferRequest{To: to}),
 			func(w *term.Printer, v wire.LeaderMoved) {
-				if w.Line("%s leads, term %d", v.Leader, v.Term); v.Note != "" {
+				w.Line("%s leads, term %d", v.Leader, v.Term)
+				if v.Note != "" {
 					w.Para("", "", v.Note)
 				}
 			})

@@ -178,7 +178,7 @@ func wasRemoved(ctx context.Context, cl *client.Client, id string) bool {
 func warnAboutRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
-			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby && !o.NoProducer
+			protected := risk.Need == hostloss.Majority || (risk.Need == hostloss.Standby && !o.NoProducer)
 			if loss.Member == id && !protected && risk.Severity != hostloss.Unknown {
 				con.err.Para(term.Yellow, "warning: ", "without "+id+", "+risk.Text)
 			}
@@ -208,7 +208,8 @@ func removalPrompt(ctx context.Context, cl *client.Client, id string) (string, e
 }
 
 func memberSetCommand() *cobra.Command {
-	priority, nofailover := 0, false
+	priority := 0
+	nofailover := false
 	cmd := remote(&cobra.Command{
 		Use: "set ID", Short: "Set a member's failover preferences", Args: cobra.ExactArgs(1),
 		Long: `Sets a member's priority, or excludes the member from automatic failover. When the cluster chooses a

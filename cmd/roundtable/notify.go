@@ -55,7 +55,8 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		if err := c.CheckReceivers(); err != nil {
 			return err
 		}
-		list, failed := []deliveryResult{}, 0
+		list := []deliveryResult{}
+		failed := 0
 		for _, o := range announce.Try(cmd.Context(), c, con.now()) {
 			t := deliveryResult{Outcome: o, OK: o.Err == nil}
 			if o.Err != nil {

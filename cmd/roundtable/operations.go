@@ -70,7 +70,8 @@ func followOperation(cmd *cobra.Command, args []string, con *console, cl *client
 	others := false
 	for _, o := range list {
 		if o.Outcome == fsm.Running && o.Parent == "" {
-			running, others = append(running, o.ID), others || o.Kind != fsm.KindRollout
+			running = append(running, o.ID)
+			others = others || o.Kind != fsm.KindRollout
 		}
 	}
 	if !others {

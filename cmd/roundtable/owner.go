@@ -81,11 +81,13 @@ func becomeOwner(home string) error {
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
-	gid, dir := int(owner.Gid), home
+	gid := int(owner.Gid)
+	dir := home
 	var groups []int
 	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container, the uid may have no account
 		if id, err := strconv.Atoi(u.Gid); err == nil {
-			gid, dir = id, u.HomeDir
+			gid = id
+			dir = u.HomeDir
 		}
 		names, _ := u.GroupIds() // on error, the process just has fewer permissions
 		for _, name := range names {

@@ -186,7 +186,9 @@ func planToggleCommand(disable bool) *cobra.Command {
 skipped. Needs the operate role.`,
 	}
 	if disable {
-		c.Use, c.Short, c.Example = "disable ID", "Disable a plan", "roundtable plan disable nightly"
+		c.Use = "disable ID"
+		c.Short = "Disable a plan"
+		c.Example = "roundtable plan disable nightly"
 		c.Long = "Disables a plan, so that it does not run until it is enabled again. Operations that it has already " +
 			"started continue. Needs the operate role."
 	}

@@ -227,7 +227,8 @@ func isURL(location string) bool { return strings.Contains(location, "://") }
 
 // storeAccess returns a store's URL and credentials. location may be a URL or a folder.
 func storeAccess(location, envFile string) (storeURL string, env []string, err error) {
-	if storeURL = location; !isURL(location) {
+	storeURL = location
+	if !isURL(location) {
 		path, err := userpath.Abs(location)
 		if err != nil {
 			return "", nil, err

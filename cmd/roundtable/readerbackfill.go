@@ -42,7 +42,8 @@ one per line. Comments and other files, such as checksums, are ignored.`,
 			lines := bufio.NewScanner(con.stdin)
 			for lines.Scan() {
 				line := listComment.ReplaceAllString(strings.TrimPrefix(lines.Text(), "\ufeff"), "")
-				if line = strings.TrimSpace(line); line != "" {
+				line = strings.TrimSpace(line)
+				if line != "" {
 					snapshots = append(snapshots, line)
 				}
 			}
@@ -133,7 +134,8 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 }
 
 func runBackfill(ctx context.Context, job backfill.Job, name string, con *console) error {
-	display, shown := con.err.Progress(), con.now()
+	display := con.err.Progress()
+	shown := con.now()
 	job.Say = func(format string, args ...any) { display.Keep("%s: %s", name, fmt.Sprintf(format, args...)) }
 	job.Progress = func(s reader.ConvertSummary, first, last uint32) {
 		if !display.Live() && con.now().Sub(shown) < progressLineInterval {

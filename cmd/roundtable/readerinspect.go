@@ -39,7 +39,8 @@ format of that list. --json and --block print whole blocks instead, each as a li
 			}
 			numbers = append(numbers, uint32(number))
 		}
-		if whole = whole || len(numbers) > 0; whole && con.format == "yaml" {
+		whole = whole || len(numbers) > 0
+		if whole && con.format == "yaml" {
 			return exit.Usagef("omit --output", "whole blocks are printed only as JSON")
 		}
 		in := con.stdin
@@ -108,10 +109,11 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 		}
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		progress, shown := con.err.Progress(), con.now()
+		progress := con.err.Progress()
+		shown := con.now()
 		o.Progress = func(done, total int) {
 			since := con.now().Sub(shown)
-			if since >= progressLineInterval || progress.Live() && since >= time.Second/5 {
+			if since >= progressLineInterval || (progress.Live() && since >= time.Second/5) {
 				shown = con.now()
 				progress.Show(fmt.Sprintf("%s  %d of %s", term.Bar(100*done/max(total, 1)), done, view.Plural(total, "bundle")))
 			}

@@ -49,7 +49,7 @@ func (p *readerProgress) show(s reader.ConvertSummary) {
 		p.storeError = s.StoreError.Error()
 		p.display.Keep("warning: an upload failed and is being retried: %s", p.storeError)
 	}
-	if p.quiet || !p.display.Live() && p.con.now().Sub(p.last) < progressLineInterval {
+	if p.quiet || (!p.display.Live() && p.con.now().Sub(p.last) < progressLineInterval) {
 		return
 	}
 	p.last = p.con.now()

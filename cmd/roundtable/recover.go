@@ -92,7 +92,8 @@ manager again. It joins as a new member. For the founder, first set manager.join
 // recoverCluster shows the surviving member's state, checks that no lost member answers, has the user confirm that they
 // are off, and runs the recovery.
 func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *manager.Recovery, o recoverOptions) error {
-	self, lost := conf.Manager.ID, o.lost
+	self := conf.Manager.ID
+	lost := o.lost
 	printSurvivor(con, self, r)
 	if o.dryRun && len(lost) == 0 {
 		return nil
@@ -125,7 +126,8 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		if err := confirmOff(con, lost, o.confirmedOff, r.Found().State.Cluster.NoProducer); err != nil {
 			return err
 		}
-		o.confirmedOff, o.clockChecked = lost, true
+		o.confirmedOff = lost
+		o.clockChecked = true
 	}
 	before := r.Found().State
 	saved, err := r.Go(lost)
@@ -182,7 +184,7 @@ func printUncertainJobs(con *console, before, after *fsm.State) {
 // mayHaveRun reports whether the lost members may have run j, or the job that triggers j.
 func mayHaveRun(s *fsm.State, j fsm.Job) bool {
 	followed, follows := s.Jobs[j.Spec.When.Follows]
-	return j.MayHaveFired() || follows && mayHaveRun(s, followed)
+	return j.MayHaveFired() || (follows && mayHaveRun(s, followed))
 }
 
 func printSurvivor(con *console, self string, r *manager.Recovery) {
@@ -319,9 +321,12 @@ func confirmClock(con *console, checked bool) error {
 // confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. For relays, only the
 // manager must be off or have no raft log.
 func confirmOff(con *console, lost, off []string, relays bool) error {
-	what, state, risk := "nodes", "off", "If a lost member's node is still running, slots may be signed twice."
+	what := "nodes"
+	state := "off"
+	risk := "If a lost member's node is still running, slots may be signed twice."
 	if relays {
-		what, state = "managers", "off or without a raft log"
+		what = "managers"
+		state = "off or without a raft log"
 		risk = "If lost members still use their raft logs, jobs and plans may run twice."
 	}
 	missing := func(list []string) (ids []string) {

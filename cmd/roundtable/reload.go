@@ -48,7 +48,8 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), reloadTimeout)
 		defer cancel()
-		home, m := homeOf(cmd), machineOf(cmd)
+		home := homeOf(cmd)
+		m := machineOf(cmd)
 		if _, err := keeper.Inspect(home); err != nil {
 			return exit.New(exit.Unreachable, err.Error(),
 				"run this on the member's host, with sudo and its --home; if its manager is too old to reload, restart it")
@@ -97,7 +98,8 @@ func checkBootstrapSource(con *console, c *config.Config) error {
 	}
 	start, err := nodeupdate.PreviewStart(c)
 	if err != nil { // pendingChange reports this error
-		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
+		start.DataDir = c.Node.DataDir
+		start.Program.Args = c.Node.Args
 	}
 	if data, err := start.Layout().Holds(); err != nil || !data.Empty() {
 		return nil //nolint:nilerr // the keeper checks a node that may have data

@@ -45,11 +45,13 @@ func (f *directRepository) addFlags(cmd *cobra.Command) {
 
 // validate rejects flags that would have no effect: repository flags without --url, and managerFlags with --url.
 func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) error {
-	unused, problem, hint := []string{"key-file", "env-file"}, "requires --url",
-		"this flag applies to direct access; a member's settings are in its config.toml"
+	unused := []string{"key-file", "env-file"}
+	problem := "requires --url"
+	hint := "this flag applies to direct access; a member's settings are in its config.toml"
 	if f.url != "" {
-		unused, problem, hint = managerFlags, "cannot be combined with --url",
-			"this flag applies to managers; --url accesses a repository without one"
+		unused = managerFlags
+		problem = "cannot be combined with --url"
+		hint = "this flag applies to managers; --url accesses a repository without one"
 	}
 	for _, name := range unused {
 		if cmd.Flags().Changed(name) {
@@ -174,7 +176,8 @@ func repositoryFailure(ctx context.Context, job worker.Job, f *worker.Failure) e
 
 // listRepository lists the backups in a repository, newest first. If some are damaged, it shows the rest and fails.
 func listRepository(cmd *cobra.Command, con *console, f directRepository) error {
-	list, damaged := []backup.Info{}, []string{}
+	list := []backup.Info{}
+	damaged := []string{}
 	err := f.run(cmd, con, worker.Job{Do: worker.DoList}, "reading the list", func(l worker.Line) {
 		switch {
 		case l.Info != nil:

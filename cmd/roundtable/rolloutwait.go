@@ -133,5 +133,5 @@ func isLatestOperation(list []wire.Operation, id string) bool {
 	later := slices.DeleteFunc(slices.Clone(list), func(o wire.Operation) bool {
 		return o.Parent != "" || cmp.Or(cmp.Compare(len(o.ID), len(id)), cmp.Compare(o.ID, id)) <= 0
 	})
-	return len(later) == 0 || len(later) == 1 && later[0].Kind == fsm.KindRollout && len(list[i].Done) > 0
+	return len(later) == 0 || (len(later) == 1 && later[0].Kind == fsm.KindRollout && len(list[i].Done) > 0)
 }

@@ -29,7 +29,9 @@ member's config.toml, which these commands never change: edit the file, check it
 	}
 	cmd.AddGroup(&cobra.Group{ID: "cluster", Title: "The cluster's settings:"},
 		&cobra.Group{ID: "file", Title: "A member's config.toml:"})
-	show, set, check := configGetCommand(), configSetCommand(), configCheckCommand()
+	show := configGetCommand()
+	set := configSetCommand()
+	check := configCheckCommand()
 	show.GroupID, set.GroupID, check.GroupID = "cluster", "cluster", "file"
 	cmd.AddCommand(show, set, check)
 	return cmd
@@ -105,7 +107,8 @@ func unknownSetting(key string) error {
 }
 
 func configSetCommand() *cobra.Command {
-	overlay, takeOver := "", false
+	overlay := ""
+	takeOver := false
 	cmd := withWait(remote(&cobra.Command{
 		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
 		Long: `Changes cluster settings atomically. Needs the admin role. The keys are:
@@ -140,10 +143,12 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 			if err != nil {
 				return exit.Usagef("specify a file of config.ini lines", "--overlay: %v", err)
 			}
-			patch.Overlay, keys = &text, append(keys, "overlay")
+			patch.Overlay = &text
+			keys = append(keys, "overlay")
 		}
 		if cmd.Flags().Changed("take-over") {
-			patch.TakeOver, keys = &takeOver, append(keys, "take_over")
+			patch.TakeOver = &takeOver
+			keys = append(keys, "take_over")
 		}
 		if len(keys) == 0 {
 			return exit.Usagef("example: roundtable config set slots=6", "nothing to set")
@@ -169,7 +174,8 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	}
 	if patch.Overlay == nil || !shouldWait(cmd) {
 		return change(cmd.Context(), con, bind(cl.UpdateSettings, patch), func(w *term.Printer, v wire.ConfigSet) {
-			if changed(w, v); patch.Overlay != nil {
+			changed(w, v)
+			if patch.Overlay != nil {
 				view.Rollout(w, v.Config)
 			}
 		})

@@ -20,7 +20,8 @@ import (
 )
 
 func statusCommand() *cobra.Command {
-	watch, check := false, false
+	watch := false
+	check := false
 	cmd := local(withConnection(&cobra.Command{
 		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: onlyArgs("show"),
 		Long: `Shows the whole cluster as one member sees it: problems first, then the holder, your producer's next
@@ -197,7 +198,8 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		case ctx.Err() != nil:
 			return nil // Ctrl-C is the normal way to exit
 		case err == nil:
-			last, seen = o, con.now()
+			last = o
+			seen = con.now()
 			discovered = discovered || cl.Discover(ctx) == nil
 		case seen.IsZero():
 			return err
@@ -205,7 +207,8 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		alerts := clusterSelectorOf(cmd).rewriteAlerts(alertsOf(last, localHome(cl)))
 		if err != nil { // add an alert, so that the stale page does not report "ok"
 			text := fmt.Sprintf("this view is %s old: %v", view.Age(con.now().Sub(seen)), err)
-			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""
+			alerts = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text})
+			notice = ""
 		}
 		err = con.out.Redraw(func(w *term.Printer) {
 			if notice != "" {

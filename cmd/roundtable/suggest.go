@@ -59,7 +59,7 @@ var commandEquivalents = map[string]string{
 // onlyArgs accepts no argument or one of the given words, and suggests a command for anything else.
 func onlyArgs(words ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 || len(args) == 1 && slices.Contains(words, args[0]) {
+		if len(args) == 0 || (len(args) == 1 && slices.Contains(words, args[0])) {
 			return nil
 		}
 		hint := "see: " + cmd.CommandPath() + " --help"

@@ -115,7 +115,8 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 
 func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id string, cfg *config.Config) error {
 	var text strings.Builder
-	w, log := &term.Printer{Writer: &text}, &memberLog{cl: cl, member: id}
+	w := &term.Printer{Writer: &text}
+	log := &memberLog{cl: cl, member: id}
 	show := func(page wire.LogPage) error {
 		if page.Gap {
 			w.Line(gapNotice)

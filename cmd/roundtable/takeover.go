@@ -105,7 +105,8 @@ func printVoteAdvice(w *term.Printer, o wire.Overview) {
 	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
 		return
 	}
-	account, named := cmp.Or(cmp.Or(o.Producers...), "PRODUCER"), false
+	account := cmp.Or(cmp.Or(o.Producers...), "PRODUCER")
+	named := false
 	w.Line("this does not move your finality vote; before you stop the members, activate the other node's key")
 	for _, m := range o.Members {
 		if keys := o.FinalizerKeys[m.ID]; !m.Alive && len(keys) > 0 {

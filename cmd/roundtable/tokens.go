@@ -80,7 +80,8 @@ func expiry(t string, now time.Time) any {
 }
 
 func tokenCreateCommand() *cobra.Command {
-	role, ttl := "", ""
+	role := ""
+	ttl := ""
 	cmd := remote(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
 		Long: `Creates a token and prints it, and nothing else, to stdout. The token is not stored, so it cannot be
@@ -146,7 +147,8 @@ func findToken(ctx context.Context, cl *client.Client, name string) (wire.Token,
 		case t.ID:
 			return t, nil
 		case t.Name:
-			found, ids = append(found, t), append(ids, t.ID)
+			found = append(found, t)
+			ids = append(ids, t.ID)
 		}
 	}
 	switch len(found) {

@@ -120,7 +120,7 @@ func upgradePrompt(ctx context.Context, cl *client.Client, req wire.UpgradeReque
 	}
 	var nodes, current []string
 	for _, m := range o.Members {
-		if m.Role == wire.RoleWitness || len(req.Members) > 0 && !slices.Contains(req.Members, m.ID) {
+		if m.Role == wire.RoleWitness || (len(req.Members) > 0 && !slices.Contains(req.Members, m.ID)) {
 			continue
 		}
 		nodes = append(nodes, m.ID)
@@ -128,7 +128,8 @@ func upgradePrompt(ctx context.Context, cl *client.Client, req wire.UpgradeReque
 		if m.Home != nil {
 			version = cmp.Or(m.Home.RunsTag, version)
 		}
-		if version = view.OrDash(version); !slices.Contains(current, version) {
+		version = view.OrDash(version)
+		if !slices.Contains(current, version) {
 			current = append(current, version)
 		}
 	}

@@ -41,7 +41,7 @@ func versionOf(info *debug.BuildInfo) string {
 	tag, _, _ := strings.Cut(info.Main.Version, "+dirty")
 	revision := settings["vcs.revision"]
 	short := revision[:min(7, len(revision))]
-	if tag == "(devel)" || short != "" && strings.Contains(tag, "-"+short) { // no tag, or a pseudo-version
+	if tag == "(devel)" || (short != "" && strings.Contains(tag, "-"+short)) { // no tag, or a pseudo-version
 		tag = short
 	}
 	switch {

@@ -124,7 +124,8 @@ func (w waiter) refresh(ctx context.Context, p *term.Progress, t *trackedOperati
 	if err != nil {
 		return explain(err).Error()
 	}
-	t.Operation, t.raw = o, raw
+	t.Operation = o
+	t.raw = raw
 	t.tracker.Show(p, o, w.con.now())
 	return view.Activity(o)
 }

@@ -148,7 +148,8 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 	}
 	switch {
 	case len(all) == 1 && o.node == "":
-		if f.address = all[0].HTTP(); f.address == "" {
+		f.address = all[0].HTTP()
+		if f.address == "" {
 			return f, exit.Usagef("for example: --node http://127.0.0.1:8888",
 				"cannot find the HTTP API of nodeos, pid %d", all[0].PID)
 		}
@@ -199,7 +200,7 @@ func awaitFirstStatus(ctx context.Context, w *observe.Watcher) error {
 
 	for began := time.Now(); w.Complete() != nil; {
 		waited := time.Since(began)
-		if waited > allAnswersTimeout || waited > firstAnswerTimeout && !w.Status().Answers {
+		if waited > allAnswersTimeout || (waited > firstAnswerTimeout && !w.Status().Answers) {
 			return nil
 		}
 		if err := clock.Sleep(ctx, 50*time.Millisecond); err != nil {
@@ -231,7 +232,8 @@ func worstSeverity(s observe.Status) string {
 func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()
-	shown, at := "", time.Time{}
+	shown := ""
+	at := time.Time{}
 	for {
 		s := w.Status()
 		var err error
@@ -246,7 +248,8 @@ func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 		default:
 			if now := changeKey(s); now != shown || con.now().Sub(at) >= lineInterval {
 				con.out.Line("%s", view.NodeLine(s))
-				shown, at = now, con.now()
+				shown = now
+				at = con.now()
 			}
 		}
 		if err = errors.Join(err, con.out.Err); err != nil {
