@@ -70,5 +70,5 @@ func mayBeTime(before, digits string) bool {
 	}
 	seconds, _ := strconv.ParseInt(digits, 10, 64) // cannot overflow: at most ten digits
 	_, err := time.Parse("150405", digits)
-	return recent(time.Unix(seconds, 0)) || err == nil && dateAtEnd.MatchString(before)
+	return recent(time.Unix(seconds, 0)) || (err == nil && dateAtEnd.MatchString(before))
 }

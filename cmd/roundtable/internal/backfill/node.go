@@ -54,7 +54,8 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	if err := j.writeConfig(ctx, configDir); err != nil {
 		return nil, err
 	}
-	flag, path := "--genesis-json", cmp.Or(j.Genesis, j.Snapshot)
+	flag := "--genesis-json"
+	path := cmp.Or(j.Genesis, j.Snapshot)
 	path, err := j.fetch(ctx, path, filepath.Join(dir, "download"))
 	if err == nil && j.Snapshot != "" {
 		flag = "--snapshot"

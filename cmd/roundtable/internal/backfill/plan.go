@@ -108,7 +108,7 @@ func (r Range) check() error {
 	switch {
 	case (r.Snapshot == "") == (r.Genesis == ""):
 		return errors.New("it needs either a snapshot or a genesis")
-	case r.First < firstBlock || r.First%bundleSize != 0 && r.First != firstBlock || r.Last%bundleSize != bundleSize-1 ||
+	case r.First < firstBlock || (r.First%bundleSize != 0 && r.First != firstBlock) || r.Last%bundleSize != bundleSize-1 ||
 		r.Last < r.First:
 		return fmt.Errorf("blocks %d to %d are not whole bundles of %d", r.First, r.Last, bundleSize)
 	}

@@ -103,7 +103,8 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 	j.Say("nodeos has started and will replay blocks %d to %d; its log is %s", first, last, log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	read, lastProgress := int64(0), time.Now()
+	read := int64(0)
+	lastProgress := time.Now()
 	_, err = reader.Convert(ctx, io.MultiReader(input, n), reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
@@ -112,7 +113,8 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 					"recreate the plan, giving the snapshot's actual block as NUMBER=FILE"))
 			}
 			if now := n.bytesRead.Load(); now != read || s.Waiting > 0 {
-				read, lastProgress = now, time.Now()
+				read = now
+				lastProgress = time.Now()
 			} else if time.Since(lastProgress) > stallTimeout {
 				cancel(hint.With(errors.New("nodeos is receiving no blocks"+n.logTail()),
 					"check that its peers are on this chain, accept its connection, and have the range's blocks"))

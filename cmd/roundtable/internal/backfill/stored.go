@@ -32,7 +32,8 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 		switch {
 		case p.Last < j.First || p.First > j.Last: // a neighboring range's problem
 		case p.Kind == "missing":
-			first, last = cmp.Or(first, max(p.First, j.First)), min(p.Last, j.Last)
+			first = cmp.Or(first, max(p.First, j.First))
+			last = min(p.Last, j.Last)
 		default:
 			return 0, 0, hint.With(
 				fmt.Errorf("the store's blocks %d to %d (merged-blocks/%010d.dbin.zst) are not usable: %s",
