@@ -31,7 +31,7 @@ func explainSourceProblem(setup node.Setup, origin nodebackup.Origin, problem er
 	if problem == nil {
 		return nil
 	}
-	if data, err := setup.Layout().Holds(); err == nil && (data.Empty() || !data.Memory && origin.File == "") {
+	if data, err := setup.Layout().Holds(); err == nil && (data.Empty() || (!data.Memory && origin.File == "")) {
 		return nil // the node is already waiting for data
 	}
 	if origin.File == "" {
@@ -165,7 +165,8 @@ func previewBootstrap(c *config.Config) (node.Setup, nodebackup.Origin, error) {
 	}
 	start, err := nodeupdate.PreviewStart(c)
 	if err != nil { // the manager reports this, but would still apply the snapshot
-		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
+		start.DataDir = c.Node.DataDir
+		start.Program.Args = c.Node.Args
 	}
 	origin, err := nodebackup.PreviewOrigin(c, start.Setup)
 	return start.Setup, origin, err

@@ -9,5 +9,5 @@ func MayReplaceData(c *config.Config) bool {
 		return false
 	}
 	_, origin, err := previewBootstrap(c)
-	return err != nil || origin.Unseen || origin.File != "" && !origin.Own
+	return err != nil || origin.Unseen || (origin.File != "" && !origin.Own)
 }

@@ -121,7 +121,7 @@ func (e *exam) checkClaim() {
 	isClaim := func(a wire.JobAction) bool { return strings.Contains(a.Name, "claim") }
 	for _, job := range e.jobs {
 		d := job.Definition
-		sends := d.Action != nil && isClaim(*d.Action) || slices.ContainsFunc(d.MoreActions, isClaim)
+		sends := (d.Action != nil && isClaim(*d.Action)) || slices.ContainsFunc(d.MoreActions, isClaim)
 		if !job.Disabled && (sends || strings.Contains(job.ID, "claim")) {
 			l.ok("the job %s is enabled", job.ID)
 			return

@@ -32,7 +32,8 @@ const nextMemberDelay = time.Second
 // fetchOverview gets the cluster's status from the home's manager or, if that is not running, from the first member
 // that answers.
 func (e *exam) fetchOverview(ctx context.Context) {
-	servers, transport := []string{"unix://" + e.cfg.APISocket()}, http.RoundTripper(nil)
+	servers := []string{"unix://" + e.cfg.APISocket()}
+	transport := http.RoundTripper(nil)
 	if !e.running {
 		servers, transport = e.otherAPIs(), e.memberTransport()
 		if transport == nil {
@@ -145,7 +146,8 @@ func (e *exam) checkManager() {
 }
 
 func (e *exam) checkCertificate() {
-	l, now := e.checkFor("certificate", ""), e.Host.Now()
+	l := e.checkFor("certificate", "")
+	now := e.Host.Now()
 	if e.cfg.Plain() || e.skipIfInvalid(l, "tls.ca", "tls.cert", "tls.key") {
 		return
 	}
@@ -153,7 +155,7 @@ func (e *exam) checkCertificate() {
 	info, problem, err := security.Inspect(manager.Files(e.cfg), e.cfg.Manager.ID, now)
 	uncovered := slices.DeleteFunc(e.cfg.Hosts(), func(host string) bool {
 		return slices.ContainsFunc(info.Hosts, func(h string) bool {
-			return strings.EqualFold(h, host) || net.ParseIP(h) != nil && net.ParseIP(h).Equal(net.ParseIP(host))
+			return strings.EqualFold(h, host) || (net.ParseIP(h) != nil && net.ParseIP(h).Equal(net.ParseIP(host)))
 		})
 	})
 	switch {
@@ -220,11 +222,15 @@ func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return
 	}
-	l, r := e.checkFor("stalls", ""), e.cluster.Lease.Reserve
-	worst, stalls := e.cluster.Lease.Holder, r.Stalls // older members report stalls only while they are the holder
+	l := e.checkFor("stalls", "")
+	r := e.cluster.Lease.Reserve
+	// older members report stalls only while they are the holder
+	worst := e.cluster.Lease.Holder
+	stalls := r.Stalls
 	for _, m := range e.cluster.Members {
 		if m.Stalls > stalls {
-			worst, stalls = m.ID, m.Stalls
+			worst = m.ID
+			stalls = m.Stalls
 		}
 	}
 	const count = "%s has the most delays of 0.7 s or more: %d in the last day"

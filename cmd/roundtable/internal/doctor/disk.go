@@ -25,7 +25,8 @@ func size(bytes uint64) string { return meter.FormatSize(int64(min(bytes, math.M
 
 func (e *exam) checkSpace() {
 	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(fsutil.NearestExisting(dir), st) }
-	l, home := e.checkFor("disk space", ""), e.cfg.Manager.Home
+	l := e.checkFor("disk space", "")
+	home := e.cfg.Manager.Home
 	var spaces []node.Space
 	if e.nodePreview != nil {
 		spaces = e.nodePreview.Spaces(statfs)
@@ -63,7 +64,8 @@ func (e *exam) checkSpace() {
 
 func (e *exam) checkNodeSpace(s node.Space) {
 	const fix = "free some space, or move node.data_dir to a larger disk"
-	l, layout := e.checkFor("disk space", ""), e.nodePreview.Layout()
+	l := e.checkFor("disk space", "")
+	layout := e.nodePreview.Layout()
 	var state unix.Stat_t
 	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
 		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // if the file is missing, copySize is 0
@@ -81,7 +83,8 @@ func (e *exam) checkNodeSpace(s node.Space) {
 // checkFsync measures the raft log's disk. A single slow write does not fail the check.
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
-	l, dir := e.checkFor("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
+	l := e.checkFor("fsync", "")
+	dir := fsutil.NearestExisting(e.cfg.RaftDir())
 	if point, volatile := e.Host.Mount(nodedirs.Resolve(dir)); volatile && !e.cfg.Sandbox {
 		l.warn("put the home on a disk", "%s is in memory, so a reboot loses the raft log", point)
 		return
@@ -92,7 +95,8 @@ func (e *exam) checkFsync(ctx context.Context) {
 		return
 	}
 	slices.Sort(samples)
-	median, slowest := samples[len(samples)/2], samples[len(samples)-1]
+	median := samples[len(samples)/2]
+	slowest := samples[len(samples)-1]
 	measured := "median " + millis(median) + ", slowest " + millis(slowest)
 	switch {
 	case median >= e.cfg.Raft.Heartbeat.D():

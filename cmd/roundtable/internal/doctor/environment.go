@@ -25,7 +25,8 @@ func (env Environment) WithRunning(ctx context.Context, host Host, home string) 
 	unit, _ := host.Unit(ctx, instance.Of(home).Unit()) // checkService reports that error
 	if pid := unit["MainPID"]; pid != "" && pid != "0" {
 		var text []byte
-		if text, env.Err = os.ReadFile("/proc/" + pid + "/environ"); env.Err == nil {
+		text, env.Err = os.ReadFile("/proc/" + pid + "/environ")
+		if env.Err == nil {
 			env.Running = strings.Split(string(text), "\x00")
 		}
 	}

@@ -105,7 +105,8 @@ func (e *exam) checkPermissions() {
 }
 
 func (e *exam) checkAccess(writes, reads []string) {
-	l, who := e.checkFor("permissions", ""), userName()
+	l := e.checkFor("permissions", "")
+	who := userName()
 	var denied []string
 	var first string
 	checkPaths := func(verb string, mode uint32, paths []string) {
@@ -116,7 +117,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) {
 				continue
 			}
-			if denied = append(denied, path); first == "" {
+			denied = append(denied, path)
+			if first == "" {
 				first = fmt.Sprintf("user %s cannot %s %s: %v", who, verb, path, err)
 			}
 		}

@@ -88,7 +88,7 @@ func writePages(dir string) (samples []time.Duration, err error) {
 		return nil, err
 	}
 	page := make([]byte, 4096)
-	for began := time.Now(); len(samples) == 0 || len(samples) < fsyncSamples && time.Since(began) < fsyncBudget; {
+	for began := time.Now(); len(samples) == 0 || (len(samples) < fsyncSamples && time.Since(began) < fsyncBudget); {
 		page[0]++
 		at := time.Now()
 		if _, err := f.WriteAt(page, 0); err != nil {

@@ -28,7 +28,8 @@ func (l line) addVerdict(v manager.Verdict) {
 func (e *exam) listJobs(ctx context.Context) {
 	if e.cluster != nil && e.cluster.Jobs != nil {
 		list, err := e.manager.Jobs(ctx)
-		e.jobs, e.jobsErr = list.Jobs, err
+		e.jobs = list.Jobs
+		e.jobsErr = err
 	}
 }
 
@@ -84,7 +85,8 @@ func (e *exam) checkLastResort(ctx context.Context) {
 	}
 	v := manager.CheckLastResort(ctx, e.cfg, e.keys, e.Host.Now)
 	if v.Problem == "" && v.Warning == "" && e.awaitsReload("last_resort") {
-		v.Warning, v.Hint = "the running manager does not have these settings yet", "roundtable reload"
+		v.Warning = "the running manager does not have these settings yet"
+		v.Hint = "roundtable reload"
 	}
 	l.addVerdict(v)
 }

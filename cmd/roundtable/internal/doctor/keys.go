@@ -19,7 +19,8 @@ import (
 
 // checkSigner reads the signer's public keys without requesting a signature.
 func (e *exam) checkSigner(ctx context.Context) {
-	l, s := e.checkFor("signer", ""), e.cfg.Signer
+	l := e.checkFor("signer", "")
+	s := e.cfg.Signer
 	if e.skipIfInvalid(l, "signer.kind", "signer.key_file", "signer.url") {
 		return
 	}
@@ -48,7 +49,8 @@ func (e *exam) checkSigner(ctx context.Context) {
 
 // checkSigningKey compares the signer's keys with each producer's keys on chain.
 func (e *exam) checkSigningKey(ctx context.Context) {
-	l, accounts := e.checkFor("signing key", ""), e.cfg.Node.Producers
+	l := e.checkFor("signing key", "")
+	accounts := e.cfg.Node.Producers
 	if e.cluster != nil && len(e.cluster.Producers) > 0 && !slices.ContainsFunc(accounts, func(name string) bool {
 		return slices.Contains(e.cluster.Producers, name)
 	}) {
@@ -80,7 +82,8 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	var registered []node.Producer
 	registration, found, readErr := e.chain.api.Registration(ctx, account)
 	unregistered := !found && registration.Name != ""
-	if found = found && !slices.Contains(registration.Keys, ""); found { // the contract's table may omit the keys
+	found = found && !slices.Contains(registration.Keys, "")
+	if found { // the contract's table may omit the keys
 		registered = append(registered, registration)
 	}
 	switch keyErr := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
@@ -113,7 +116,8 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	if len(keys) > 0 {
 		e.checkFinalizerKeys()
 	}
-	l, c := e.checkFor("finalizer", ""), e.cfg.Finalizer
+	l := e.checkFor("finalizer", "")
+	c := e.cfg.Finalizer
 	if c.KeyFile == "" || e.skipIfInvalid(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
 		return
 	}

@@ -42,7 +42,8 @@ func (p *probe) refused() bool { return errors.Is(p.err, syscall.ECONNREFUSED) }
 func (p *probe) run(ctx context.Context, h Host) {
 	for i := range roundTripSamples {
 		var took time.Duration
-		if took, p.err = h.Connect(ctx, p.address); p.err != nil && !p.refused() {
+		took, p.err = h.Connect(ctx, p.address)
+		if p.err != nil && !p.refused() {
 			return
 		}
 		if i == 0 || took < p.rtt {
@@ -121,11 +122,13 @@ func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
 			rtt = min(rtt, port.rtt)
 			continue
 		}
-		result, fix := Failed, "check that the host is up, and that firewalls allow this port from here"
+		result := Failed
+		fix := "check that the host is up, and that firewalls allow this port from here"
 		if _, ok := errors.AsType[*net.DNSError](port.err); ok {
 			fix = "correct the name, DNS or /etc/hosts"
 		} else if port.assumed {
-			result, fix = Warning, fix+", unless that member uses another port"
+			result = Warning
+			fix += ", unless that member uses another port"
 		}
 		l.add(result, fix, "its %s port %s cannot be reached: %v", port.use, port.address, port.err)
 		return 0, false

@@ -39,7 +39,8 @@ func (e *exam) nodeIsDown() bool {
 }
 
 func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
-	program, settings := e.checkFor("nodeos", ""), e.checkFor("nodeos config", "")
+	program := e.checkFor("nodeos", "")
+	settings := e.checkFor("nodeos config", "")
 	switch {
 	case errors.Is(previewErr, nodeupdate.ErrNoPreview):
 		settings.unknown("%v", previewErr)
@@ -189,7 +190,8 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 	}
 	err := e.Host.Rehearse(r, ctx)
 	_, refused := errors.AsType[*attach.Problem](err)
-	switch e.dryRunPassed = err == nil; {
+	e.dryRunPassed = err == nil
+	switch {
 	case refused:
 		l.failWith(err, "")
 	case err != nil:
@@ -221,7 +223,8 @@ func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 }
 
 func (e *exam) checkData(ctx context.Context) {
-	l, o := e.checkFor("chain data", ""), e.origin
+	l := e.checkFor("chain data", "")
+	o := e.origin
 	if e.nodePreview == nil {
 		l.unknown("nodeos' configuration is invalid")
 		return

@@ -25,7 +25,8 @@ func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(ho
 
 // checkAddress checks whether other machines could reach this member's advertised address.
 func (e *exam) checkAddress() {
-	l, m := e.checkFor("address", ""), e.cfg.Manager
+	l := e.checkFor("address", "")
+	m := e.cfg.Manager
 	if e.skipIfInvalid(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
 		return
 	}
@@ -60,7 +61,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 		if e.skipIfInvalid(l, p.Key) {
 			continue
 		}
-		if e.running && e.checkOpen(ctx, l, p) || !e.running && checkFree(ctx, l, p) {
+		if (e.running && e.checkOpen(ctx, l, p)) || (!e.running && checkFree(ctx, l, p)) {
 			good = append(good, portOf(p.Address))
 		}
 	}

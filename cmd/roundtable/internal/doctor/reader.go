@@ -21,7 +21,8 @@ const oneBlocksPrefix = "one-blocks/"
 
 // checkReaderStore lists the store. It writes no test file, because a reader may not be allowed to delete it.
 func (e *exam) checkReaderStore(ctx context.Context) {
-	l, r := e.checkFor("reader store", ""), e.cfg.Reader
+	l := e.checkFor("reader store", "")
+	r := e.cfg.Reader
 	if e.skipIfInvalid(l, "reader.store", "reader.env_file") {
 		return
 	}

@@ -80,7 +80,7 @@ func (c Check) fails(strict bool) bool {
 	if c.Name == deletionCheck { // the store works, and some providers never reveal their lifecycle rules
 		return false
 	}
-	return c.Status == Failed || strict && (c.Status == Warning || c.Status == Unknown)
+	return c.Status == Failed || (strict && (c.Status == Warning || c.Status == Unknown))
 }
 
 var labels = map[Status]term.Styled{

@@ -23,7 +23,8 @@ import (
 // checkService checks that the systemd unit can start and that its sandbox allows our paths. The other checks run
 // outside that sandbox.
 func (e *exam) checkService(ctx context.Context) {
-	l, name := e.checkFor("service", ""), instance.Of(e.Home)
+	l := e.checkFor("service", "")
+	name := instance.Of(e.Home)
 	unit, err := e.Host.Unit(ctx, name.Unit())
 	if err != nil {
 		l.unknown("systemctl show %s: %v", name.Unit(), err)
@@ -122,7 +123,8 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 // checkNeighbors compares this instance with the others on the host, including those that are stopped.
 func (e *exam) checkNeighbors() {
 	for _, n := range e.Neighbors {
-		l, before := e.checkFor("instances", n.Name.String()), len(e.checks)
+		l := e.checkFor("instances", n.Name.String())
+		before := len(e.checks)
 		for _, err := range n.Conflicts(e.cfg) {
 			l.failWith(err, "")
 		}
