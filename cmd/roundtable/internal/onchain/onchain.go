@@ -118,7 +118,8 @@ func checkLastWindow(ctx context.Context, api API, head chain.Block, schedule []
 		case b.Producer != name:
 			return Producer{}, errors.New("the schedule has changed within the last round")
 		}
-		p.Signed, p.Verdict = p.Signed+1, MissingSlots
+		p.Signed++
+		p.Verdict = MissingSlots
 	}
 	p.Verdict = Producing
 	return p, nil
@@ -127,7 +128,9 @@ func checkLastWindow(ctx context.Context, api API, head chain.Block, schedule []
 // firstBlockFrom returns the number of the first block in or after a slot, which must not be later than the head
 // block's slot.
 func firstBlockFrom(ctx context.Context, api API, head chain.Block, slot chain.Slot) (uint32, error) {
-	low, high := head.Num-min(uint32(head.Slot-slot), head.Num-1), head.Num // a slot has at most one block
+	// a slot has at most one block
+	low := head.Num - min(uint32(head.Slot-slot), head.Num-1)
+	high := head.Num
 	for low < high {
 		middle := low + (high-low)/2
 		b, err := api.BlockInfo(ctx, middle)
