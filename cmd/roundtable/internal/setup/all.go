@@ -153,7 +153,7 @@ func (m homeSpec) demoArgs() []string {
 // writeKeys writes the producer's key and the demo chain's genesis into a member's home. They are created in the
 // founder's home first, so that a rerun reuses them.
 func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
-	if m.witness || opts.KeyFile == "" && !opts.DemoChain {
+	if m.witness || (opts.KeyFile == "" && !opts.DemoChain) {
 		return nil
 	}
 	var key []byte

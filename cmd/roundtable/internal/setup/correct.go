@@ -67,7 +67,7 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	}
 	old, _ := readConfig(home) // nil if there is none
 	sameCluster := !firststart.Pending(home) || !opts.hasOptions() || opts.Join == last.Join
-	regenerate := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameCluster)
+	regenerate := !IsComplete(home) || (opts.hasOptions() && (string(options) != last.Options || !sameCluster))
 	if err := checkCorrection(opts, last, regenerate); err != nil {
 		return err
 	}
@@ -102,7 +102,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 		return err
 	}
 	return updateAttempt(home, func(a *attempt) {
-		if a.Snapshot, a.Files = snapshot, fileChecksums(home); regenerate {
+		a.Snapshot, a.Files = snapshot, fileChecksums(home)
+		if regenerate {
 			a.Options = string(options)
 		}
 	})
@@ -111,7 +112,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 // joinString returns the given join string, or last if given is "-" and stdin is empty.
 func joinString(host Host, given, last string) (string, error) {
 	text, err := ReadJoinString(host, given)
-	if text = strings.TrimSpace(text); given != "" && text == "" && last != "" {
+	text = strings.TrimSpace(text)
+	if given != "" && text == "" && last != "" {
 		return last, nil
 	}
 	return text, err

@@ -42,7 +42,8 @@ func (opts Options) spec(home, id, advertise string) homeSpec {
 		witness: opts.Witness || slices.Contains(opts.Witnesses, id), nodeArgs: opts.NodeArgs, keyFile: opts.KeyFile,
 		peers: opts.Start.Peers}
 	if opts.Reader || slices.Contains(opts.Readers, id) {
-		m.reader, m.keyFile = true, ""
+		m.reader = true
+		m.keyFile = ""
 	}
 	return m
 }

@@ -41,7 +41,9 @@ type Inputs struct{ Keys, Template, Snapshot Input }
 // corrected files. Until the member first becomes ready, a rerun also accepts corrected options and a different
 // snapshot, and calls stop to stop the manager first. Later, lateCorrection handles changed options.
 func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
-	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
+	opts.Guided = true
+	opts.KeyFile = ""
+	opts.Start.Template = ""
 	if in.Snapshot != nil {
 		opts.Start.Snapshot = ""
 	}
@@ -78,7 +80,8 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	if _, err := os.Stat(filepath.Join(opts.Home, SnapshotFile)); err == nil || in.Snapshot != nil {
 		opts.Start.Snapshot = cmp.Or(opts.Start.Snapshot, SnapshotFile)
 	}
-	opts.Join, opts.Neighbors = "", nil
+	opts.Join = ""
+	opts.Neighbors = nil
 	text, err := json.Marshal(opts)
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
@@ -216,7 +219,8 @@ func configDir(home string) string {
 
 // generateFinalizerKey creates a finalizer key if the home's node can use one. On a rerun, opts may be empty.
 func generateFinalizerKey(ctx context.Context, opts Options) error {
-	signs, nodeos := opts.Signs(), opts.Nodeos
+	signs := opts.Signs()
+	nodeos := opts.Nodeos
 	if IsComplete(opts.Home) {
 		c, err := readConfig(opts.Home)
 		if err != nil {

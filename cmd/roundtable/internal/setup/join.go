@@ -73,7 +73,9 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if _, err := security.ParseGossipKeys([]byte(joined.GossipKey)); err != nil {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
-	m.Cluster, m.Producers, m.joins = joined.Cluster, joined.Producers, joined.Join
+	m.Cluster = joined.Cluster
+	m.Producers = joined.Producers
+	m.joins = joined.Join
 	m.NoProducer = len(joined.Producers) == 0
 	if m.NoProducer && opts.Signs() && (m.keyFile != "" || m.Guided || m.Attached != nil) {
 		return exit.New(exit.Failed, "the cluster "+m.Cluster+" has no producer, so this host must have no key",
@@ -113,7 +115,10 @@ func parseJoin(text string) (security.Join, error) {
 // withInvitation returns an invited member's spec, with placeholders for the values that the cluster's response
 // supplies.
 func (m homeSpec) withInvitation(join security.Join) homeSpec {
-	m.id, m.Cluster, m.Producers, m.joins = join.Member, "unknown", []string{"unknown"}, []string{"unknown:1"}
+	m.id = join.Member
+	m.Cluster = "unknown"
+	m.Producers = []string{"unknown"}
+	m.joins = []string{"unknown:1"}
 	if m.NoProducer {
 		m.Producers = nil
 	}
@@ -167,7 +172,8 @@ func sendJoin(ctx context.Context, host Host, join security.Join, request wire.J
 			message := fmt.Sprintf("the cluster refused: %s (%s)", apiErr.Message, apiErr.Code)
 			return j, exit.New(exit.Failed, message, apiErr.Hint)
 		case errors.As(err, &apiErr):
-			err, hint = fmt.Errorf("%s (%s)", apiErr.Message, apiErr.Code), cmp.Or(apiErr.Hint, hint)
+			err = fmt.Errorf("%s (%s)", apiErr.Message, apiErr.Code)
+			hint = cmp.Or(apiErr.Hint, hint)
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}

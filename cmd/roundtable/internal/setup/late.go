@@ -52,7 +52,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if l.host.Overview == nil || hasOtherMembers(l.opts.Home) || l.opts.Join == "" && !l.changesOnlyAddresses(old) {
+	if l.host.Overview == nil || hasOtherMembers(l.opts.Home) || (l.opts.Join == "" && !l.changesOnlyAddresses(old)) {
 		return l.optionsChangedError("")
 	}
 	if l.opts.Join, err = joinString(l.host, l.opts.Join, ""); err != nil {

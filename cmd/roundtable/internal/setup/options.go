@@ -84,7 +84,7 @@ func (opts *Options) Check() error {
 	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
 		return exit.Usagef("give the producers a cluster of their own",
 			"--no-producer cannot be combined with --producers, --key-file or --demo-chain")
-	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0 && !opts.NoProducer):
+	case opts.Join == "" && (opts.Cluster == "" || (len(opts.Producers) == 0 && !opts.NoProducer)):
 		return exit.Usagef("for relays and API nodes, use --no-producer",
 			"--cluster and --producers are missing: specify the cluster's name and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):

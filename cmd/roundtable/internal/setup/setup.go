@@ -62,7 +62,7 @@ func Run(ctx context.Context, host Host, opts Options) error {
 // checkNodeos rejects a nodeos whose blocks the gate could not sign. If nodeos is not installed yet or its dry run is
 // inconclusive, the check passes with a note. If nodeos later proves incompatible, the member becomes unfit.
 func checkNodeos(ctx context.Context, host Host, opts Options) error {
-	if !opts.Signs() || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
+	if !opts.Signs() || (opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members)) {
 		return nil
 	}
 	path, err := exec.LookPath(opts.Nodeos)
