@@ -38,10 +38,12 @@ func (p Profile) hasServer() bool { return len(p.Servers) > 0 || p.Home != "" }
 // file.
 func (p Profile) withFallback(next Profile) Profile {
 	if !p.hasServer() {
-		p.Servers, p.Home = next.Servers, next.Home
+		p.Servers = next.Servers
+		p.Home = next.Home
 	}
 	if p.Token == "" && p.TokenFile == "" {
-		p.Token, p.TokenFile = next.Token, next.TokenFile
+		p.Token = next.Token
+		p.TokenFile = next.TokenFile
 	}
 	if p.CA == "" {
 		p.CA = next.CA
@@ -86,7 +88,7 @@ func Resolve(flags Profile, context string, environ func(string) string, socket 
 		// config.toml shows that a manager is installed even while it is stopped. If the home is inaccessible and there is
 		// no token, the socket is still used, so that the error explains the permissions.
 		for _, file := range []string{socket, filepath.Join(filepath.Dir(socket), "config.toml")} {
-			if _, err := os.Stat(file); err == nil || errors.Is(err, fs.ErrPermission) && p.Token == "" && p.TokenFile == "" {
+			if _, err := os.Stat(file); err == nil || (errors.Is(err, fs.ErrPermission) && p.Token == "" && p.TokenFile == "") {
 				p.Servers = []string{"unix://" + socket}
 			}
 		}
