@@ -29,7 +29,9 @@ var (
 func wrapUnits(s string) (list []string) {
 	for words, bare := strings.Split(s, " "), unstyledWords(s); len(words) > 0; {
 		n := max(commandLength(bare), 1)
-		list, words, bare = append(list, strings.Join(words[:n], " ")), words[n:], bare[n:]
+		list = append(list, strings.Join(words[:n], " "))
+		words = words[n:]
+		bare = bare[n:]
 	}
 	return list
 }
@@ -105,8 +107,10 @@ func (n *nesting) read(word string) {
 
 // Cut truncates s to at most limit runes. It omits a command that does not fit entirely.
 func Cut(s string, limit int) string {
-	runes, start := []rune(s), 0
-	if limit = max(limit, 0); len(runes) <= limit {
+	runes := []rune(s)
+	start := 0
+	limit = max(limit, 0)
+	if len(runes) <= limit {
 		return s
 	}
 	for _, unit := range wrapUnits(s) {

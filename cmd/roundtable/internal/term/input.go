@@ -33,7 +33,8 @@ func changeMode(f any, change func(*unix.Termios)) (restore func()) {
 // restoreOnSignal returns a function that calls restore. If a signal such as Ctrl-C comes first, restore is called
 // before the signal takes effect.
 func restoreOnSignal(restore func()) func() {
-	signals, done := make(chan os.Signal, 1), make(chan struct{})
+	signals := make(chan os.Signal, 1)
+	done := make(chan struct{})
 	signal.Notify(signals, unix.SIGINT, unix.SIGTERM, unix.SIGQUIT)
 	go func() {
 		defer close(done)

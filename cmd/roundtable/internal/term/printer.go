@@ -91,7 +91,7 @@ func (p *Printer) Line(format string, args ...any) {
 func (p *Printer) wrapLine(l string) string {
 	const hang = 4
 	indent := len(l) - len(strings.TrimLeft(l, " "))
-	if p.Width == 0 || indent+hang >= p.Width/2 || indent > 0 && beginsCommand(unstyledWords(l[indent:])) {
+	if p.Width == 0 || indent+hang >= p.Width/2 || (indent > 0 && beginsCommand(unstyledWords(l[indent:]))) {
 		return l
 	}
 	lines := Wrap(l[indent:], p.Width-indent, p.Width-indent-hang)
@@ -158,17 +158,21 @@ func WrapWords(s string, first, others int) []string {
 }
 
 func fill(words []string, first, others int) []string {
-	lines, used := []string{""}, 0
+	lines := []string{""}
+	used := 0
 	for i, word := range words {
-		width, room := text.StringWidthWithoutEscSequences(word), others
+		width := text.StringWidthWithoutEscSequences(word)
+		room := others
 		if len(lines) == 1 {
 			room = first
 		}
 		switch {
 		case i == 0:
-			lines[0], used = word, width
+			lines[0] = word
+			used = width
 		case used+1+width > room && used > 0 && width > 0:
-			lines, used = append(lines, word), width
+			lines = append(lines, word)
+			used = width
 		default:
 			lines[len(lines)-1] += " " + word
 			used += 1 + width

@@ -56,7 +56,8 @@ func columnNames(header []string) []string {
 
 // dropColumns drops optional columns, starting from the right, until the table fits or none are left.
 func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) bool) (names []string, cells [][]any) {
-	names, cells = columnNames(header), rows
+	names = columnNames(header)
+	cells = rows
 	for i := len(header) - 1; i >= 0 && !fits(names, cells); i-- {
 		if header[i] == names[i] {
 			continue
@@ -65,7 +66,8 @@ func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) boo
 		for j, r := range cells {
 			without[j] = slices.Delete(slices.Clone(r), min(i, len(r)), min(i+1, len(r)))
 		}
-		names, cells = slices.Delete(names, i, i+1), without
+		names = slices.Delete(names, i, i+1)
+		cells = without
 	}
 	return names, cells
 }
@@ -92,7 +94,8 @@ const columnGap = 2
 // measure returns each column's natural width, and the width of its longest word or command. Commands in the last
 // column do not count, since they can run past the edge.
 func measure(header []string, rows [][]any) (natural, minWidths []int) {
-	natural, minWidths = make([]int, len(header)), make([]int, len(header))
+	natural = make([]int, len(header))
+	minWidths = make([]int, len(header))
 	for i, h := range header {
 		natural[i], minWidths[i] = len(h), len(h)
 		for _, r := range rows {
@@ -143,7 +146,8 @@ func (p *Printer) render(header []string, rows [][]any, widths []int, narrow fun
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
-	style.Box.PaddingLeft, style.Box.PaddingRight = "", strings.Repeat(" ", columnGap)
+	style.Box.PaddingLeft = ""
+	style.Box.PaddingRight = strings.Repeat(" ", columnGap)
 	style.Format.Header = text.FormatDefault
 	t.SetStyle(style)
 	var limits []table.ColumnConfig
