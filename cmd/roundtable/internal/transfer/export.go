@@ -85,7 +85,8 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 		name = importedName(f.Key)
 	}
 	content, err := e.read(f.File(), name)
-	if s.File = &content; err != nil || f.Topic != sharedconf.Credentials {
+	s.File = &content
+	if err != nil || f.Topic != sharedconf.Credentials {
 		return err
 	}
 	for _, path := range filesReferencedBy(f.File()) {
@@ -137,7 +138,8 @@ func (e *exporter) read(path, name string) (file, error) {
 	if !info.Mode().IsRegular() {
 		return file{}, fmt.Errorf("%s is not a regular file", path)
 	}
-	if e.size += info.Size(); e.size > maxContent {
+	e.size += info.Size()
+	if e.size > maxContent {
 		return file{}, hint.With(fmt.Errorf("with %s, the files exceed %d MiB", path, maxContent>>20),
 			"install large programs outside the home, on each host")
 	}

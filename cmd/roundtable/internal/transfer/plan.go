@@ -158,7 +158,8 @@ func (p *Plan) addSettings(b *bundle) error {
 	blank := config.Default()
 	blank.Backup.Repositories = map[string]config.Repository{}
 	for _, name := range b.Repositories {
-		if blank.Backup.Repositories[name] = (config.Repository{}); p.config.Backup.Repositories[name].ReadOnly {
+		blank.Backup.Repositories[name] = (config.Repository{})
+		if p.config.Backup.Repositories[name].ReadOnly {
 			return hint.With(fmt.Errorf("the repository %s is read-only on this host", name), "rename it in config.toml")
 		}
 	}
@@ -173,7 +174,8 @@ func (p *Plan) addSettings(b *bundle) error {
 			return hint.With(fmt.Errorf("the export has %.80q, which is not a shared setting", s.Key), upgradeHint)
 		}
 		if p.accepts(defaults[s.Key].Topic) && !p.keepsLocalValue(s, b) {
-			accepted, p.values[s.Key] = append(accepted, s), s.Value
+			accepted = append(accepted, s)
+			p.values[s.Key] = s.Value
 		}
 	}
 	for _, s := range accepted {
@@ -203,7 +205,7 @@ func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 	}
 	own, exists := fields.ByKey(p.config)[s.Key]
 	isEmpty := func(value []byte) bool { return string(value) == `""` || string(value) == "[]" }
-	if !exists || !isEmpty(s.Value) || isEmpty(literal(own)) || own.File() == "" && own.Topic != sharedconf.Encryption {
+	if !exists || !isEmpty(s.Value) || isEmpty(literal(own)) || (own.File() == "" && own.Topic != sharedconf.Encryption) {
 		return false
 	}
 	p.note(keptNote, s.Key)
@@ -211,7 +213,8 @@ func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 }
 
 func (p *Plan) edit(current fields.Field, defaultValue []byte) {
-	old, value := shortenDuration(current, literal(current)), shortenDuration(current, p.values[current.Key])
+	old := shortenDuration(current, literal(current))
+	value := shortenDuration(current, p.values[current.Key])
 	if bytes.Equal(old, value) {
 		return
 	}
@@ -223,9 +226,11 @@ func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 		p.note("once all members have these retention rules, backups that the rules do not cover will expire")
 	}
 	if bytes.Equal(value, shortenDuration(current, defaultValue)) {
-		change.Action, value = "unset", nil
+		change.Action = "unset"
+		value = nil
 	}
-	p.text, p.Changes = setKey(p.text, current.Key, value), append(p.Changes, change)
+	p.text = setKey(p.text, current.Key, value)
+	p.Changes = append(p.Changes, change)
 }
 
 // shortenDuration reformats a duration such as "720h0m0s" in its short form.

@@ -99,7 +99,8 @@ func (p *Plan) addFile(f file) error {
 	}
 	path := filepath.Join(p.config.Manager.Home, f.Path)
 	_, duplicate := p.importedFiles[f.Path]
-	if p.importedFiles[f.Path] = f.Content; duplicate || hasContent(path, f) {
+	p.importedFiles[f.Path] = f.Content
+	if duplicate || hasContent(path, f) {
 		return nil
 	}
 	change := Change{Action: "replace", Subject: f.Path}
@@ -115,7 +116,8 @@ func (p *Plan) addFile(f file) error {
 		change.Detail = "with an OLDER file; check that you are copying in the right direction"
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is newer here than on %s, and will be replaced", f.Path, p.From))
 	}
-	p.files, p.Changes = append(p.files, f), append(p.Changes, change)
+	p.files = append(p.files, f)
+	p.Changes = append(p.Changes, change)
 	return nil
 }
 

@@ -65,9 +65,11 @@ func setKey(text []byte, key string, value []byte) []byte {
 	}
 	newline := usertext.Newline(text)
 	text = usertext.Append(text, nil) // end the last line
-	at, name := len(text), newline+"["+section+"]"+newline+key[dot+1:]
+	at := len(text)
+	name := newline + "[" + section + "]" + newline + key[dot+1:]
 	if last != nil {
-		at, name = last.end+bytes.IndexByte(text[last.end:], '\n')+1, strings.TrimPrefix(key, last.table+".")
+		at = last.end + bytes.IndexByte(text[last.end:], '\n') + 1
+		name = strings.TrimPrefix(key, last.table+".")
 	}
 	return slices.Concat(text[:at], []byte(name+" = "), value, []byte(newline), text[at:])
 }
