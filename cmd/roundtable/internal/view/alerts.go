@@ -38,7 +38,8 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 	if alert.AllWell(list) {
 		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
 	}
-	groups, cut := alert.Fold(list), false
+	groups := alert.Fold(list)
+	cut := false
 	for i, g := range groups {
 		if i == maxCauses {
 			var rest []wire.Alert
@@ -49,7 +50,7 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 			break
 		}
 		printCause(w, g.Alert, i < maxWrappedCauses)
-		cut = cut || i >= maxWrappedCauses && fitLine(w, markOf(g.Alert), g.Text) != g.Text
+		cut = cut || (i >= maxWrappedCauses && fitLine(w, markOf(g.Alert), g.Text) != g.Text)
 		shown = append(shown, g.Alert)
 		for j, a := range g.Consequences {
 			if j == maxConsequences && w.Width > 0 {
@@ -70,7 +71,8 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 
 // printCause prints a root-cause alert. It never wraps or truncates the hint, so that the hint can be pasted.
 func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
-	style, text := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity], a.Text
+	style := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity]
+	text := a.Text
 	causeMark := markOf(a)
 	if !mayWrap {
 		text = fitLine(w, causeMark, text)

@@ -12,7 +12,7 @@ import (
 // our keys is known to be active.
 func printFinality(w *term.Printer, o wire.Overview) {
 	f := o.Finality
-	if f == nil || f.State != wire.FinalizerActive && len(o.FinalizerKeys) == 0 {
+	if f == nil || (f.State != wire.FinalizerActive && len(o.FinalizerKeys) == 0) {
 		return
 	}
 	line := "unknown: no running node has reported the chain's finalizers"

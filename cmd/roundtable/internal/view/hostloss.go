@@ -12,7 +12,9 @@ import (
 
 // hostLossLine describes whether the cluster can survive the loss of any single host.
 func hostLossLine(losses []wire.HostLoss) string {
-	hosts, first := map[string][]string{}, map[string]wire.Risk{} // by severity
+	// by severity
+	hosts := map[string][]string{}
+	first := map[string]wire.Risk{}
 	for _, loss := range losses {
 		for _, r := range loss.Risks {
 			if r.Need == hostloss.Standby { // a sole relay raises no alert, but is still needed

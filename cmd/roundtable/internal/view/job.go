@@ -18,7 +18,8 @@ const jobLabelWidth = 12
 func Jobs(w *term.Printer, list wire.JobList) {
 	rows := [][]any{}
 	for _, j := range list.Jobs {
-		last, outcome := "-", any("-")
+		last := "-"
+		outcome := any("-")
 		if len(j.Results) > 0 {
 			last, outcome = Relative(j.Results[0].Ended, w.Now()), jobOutcome(j.Results[0].Outcome)
 		}
@@ -206,7 +207,8 @@ func jobSettings(w *term.Printer, d wire.JobDefinition) {
 	}
 	field("params", string(d.Params))
 	if r := d.Range; r != nil {
-		from, to := "the current block at its first run", "following the chain"
+		from := "the current block at its first run"
+		to := "following the chain"
 		if r.From != 0 {
 			from = fmt.Sprintf("block %d", r.From)
 		}

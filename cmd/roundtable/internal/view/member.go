@@ -63,15 +63,22 @@ func neverSigns(m wire.Member) bool { return m.Role == wire.RoleWitness || m.Rol
 
 // numericCells returns "?" for unknown values, and "-" for the head, lag and peers of a witness.
 func numericCells(m wire.Member) (head, lag, peers, clock any) {
-	head, lag, peers, clock = "?", "?", "?", "?"
+	head = "?"
+	lag = "?"
+	peers = "?"
+	clock = "?"
 	if m.Alive {
 		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)
 	}
 	switch {
 	case m.Role == wire.RoleWitness:
-		head, lag, peers = "-", "-", "-"
+		head = "-"
+		lag = "-"
+		peers = "-"
 	case hasHead(m):
-		head, lag, peers = m.Head.Num, m.Lag, m.Peers
+		head = m.Head.Num
+		lag = m.Lag
+		peers = m.Peers
 	}
 	return head, lag, peers, clock
 }
@@ -211,9 +218,11 @@ func nodeVersion(h *wire.Home) any {
 	if h == nil {
 		return "-"
 	}
-	text, pending := OrDash(tagName(h.RunsTag)), false
+	text := OrDash(tagName(h.RunsTag))
+	pending := false
 	if h.Tag != "" && h.Tag != h.RunsTag {
-		text, pending = text+" -> "+tagName(h.Tag), true
+		text = text + " -> " + tagName(h.Tag)
+		pending = true
 	}
 	switch {
 	case h.Offers != "" && h.Offers == h.Refused:

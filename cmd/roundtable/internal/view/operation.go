@@ -112,7 +112,8 @@ func Operation(w *term.Printer, o wire.Operation) {
 
 // printSteps prints the steps, with per-member results if there are any.
 func printSteps(w *term.Printer, o wire.Operation) {
-	header, rows := []string{"step", "by", "since", "took"}, [][]any{}
+	header := []string{"step", "by", "since", "took"}
+	rows := [][]any{}
 	if hasParts(o) {
 		header = append(header, "result")
 	}
@@ -172,7 +173,8 @@ func Canceled(w *term.Printer, o wire.Operation) {
 
 // Failure returns the error for an operation that did not succeed. consequence is appended to its reason.
 func Failure(o wire.Operation, consequence string) error {
-	step, hint := "", "see: roundtable status"
+	step := ""
+	hint := "see: roundtable status"
 	if name := failedStep(o); name != "" {
 		step = fmt.Sprintf(" at step %q", name)
 	}

@@ -9,7 +9,8 @@ import (
 
 // OtherNode prints when a node outside the cluster last signed and voted. other is nil for older managers.
 func OtherNode(w *term.Printer, other *wire.OtherNode) {
-	signed, voted := "unknown: this manager is too old to tell", "unknown"
+	signed := "unknown: this manager is too old to tell"
+	voted := "unknown"
 	if other != nil {
 		signed = "unknown: no block from it was seen in the last round"
 		voted = "unknown: no vote was seen from a key outside the cluster"

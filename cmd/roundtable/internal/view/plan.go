@@ -18,7 +18,8 @@ func Plans(w *term.Printer, list []wire.Plan) {
 	}
 	rows := [][]any{}
 	for _, p := range list {
-		next, last := PlanDue(p, w.Now()), Relative(p.Fired, w.Now())
+		next := PlanDue(p, w.Now())
+		last := Relative(p.Fired, w.Now())
 		rows = append(rows, []any{p.ID, planPurpose(p), planSchedule(p), next, last, planOutcome(p), p.Count, p.Skipped})
 	}
 	w.Table([]string{"plan", "what", "when", "next", "last", "outcome", "fired", "skipped"}, rows)

@@ -64,7 +64,8 @@ func MissedLine(r wire.Round) string {
 }
 
 func missedEarlier(r wire.Round) string {
-	since, gaps := "", ""
+	since := ""
+	gaps := ""
 	for _, u := range r.Uncounted {
 		switch {
 		case u.Until == "":
@@ -110,7 +111,8 @@ func withinDay(then, now string) bool {
 
 // countedText describes missed slots in the last day, or else in the latest windows; "" if nothing was counted.
 func countedText(r wire.Round) string {
-	total, when := r.Day, "in the last 24 h"
+	total := r.Day
+	when := "in the last 24 h"
 	if total.Due == 0 {
 		total, when = wire.Total{Due: r.Due, Missed: r.Missed},
 			fmt.Sprintf("in the last %s", Plural(len(r.Windows), "window"))
@@ -255,7 +257,9 @@ func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.T
 			list = append(list, wire.Total{At: name})
 		}
 		last := &list[len(list)-1]
-		last.Due, last.Signed, last.Missed = last.Due+t.Due, last.Signed+t.Signed, last.Missed+t.Missed
+		last.Due += t.Due
+		last.Signed += t.Signed
+		last.Missed += t.Missed
 	}
 	if len(list) == 0 {
 		w.Line("none of our windows was counted in that period")

@@ -173,7 +173,7 @@ func printSigning(w *term.Printer, o wire.Overview) {
 	if s == nil { // an older manager
 		return
 	}
-	missed := o.Round.Missed > 0 || o.Round.Current != nil && o.Round.Current.Missed > 0
+	missed := o.Round.Missed > 0 || (o.Round.Current != nil && o.Round.Current.Missed > 0)
 	if r := s.LastRefusal; r != nil && missed && !slices.Contains(leaseRefusals, r.Reason) {
 		w.Para("", "refused   ", "last by "+r.Member+"'s gate at "+Clock(r.At)+": "+r.Detail)
 	}

@@ -128,7 +128,8 @@ func memberLines(o wire.Operation) (lines []string) {
 		parts = o.Steps[n-1].Parts
 	}
 	for _, id := range o.Members {
-		percent, text := 0, "-"
+		percent := 0
+		text := "-"
 		i := slices.IndexFunc(parts, func(p wire.Part) bool { return p.Member == id })
 		switch {
 		case i >= 0:
@@ -136,7 +137,8 @@ func memberLines(o wire.Operation) (lines []string) {
 		case slices.Contains(o.Undone, id):
 			text = "rolled back"
 		case slices.Contains(o.Done, id):
-			percent, text = 100, "done"
+			percent = 100
+			text = "done"
 		}
 		lines = append(lines, fmt.Sprintf("  %-*s  %s  %s", width, id, term.Bar(percent), text))
 	}
