@@ -33,7 +33,7 @@ func (c *controller) account(name string) (account, bool) {
 		return c.genesis.accounts[i], true
 	}
 	_, producer := c.sched.auths[name]
-	return account{Name: name}, producer && name != "" || contracts[name] != nil
+	return account{Name: name}, (producer && name != "") || contracts[name] != nil
 }
 
 // permissionsJSON returns the extra permissions for get_account, each preceded by a comma.
@@ -55,7 +55,8 @@ func (a account) permissionsJSON() string {
 // authorize checks that each declared permission is linked to its action. Except in a dry run, it also requires a
 // signature for each permission and rejects extra signatures.
 func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
-	signers, used := c.signers(t), map[k1.PublicKey]bool{}
+	signers := c.signers(t)
+	used := map[k1.PublicKey]bool{}
 	for _, a := range t.actions {
 		if r := c.authorizeAction(a, signers, used, dry); r != nil {
 			return r
@@ -76,7 +77,7 @@ func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[
 		declared := fmt.Sprintf(`{"actor":%q,"permission":%q}`, l.actor, l.permission)
 		keys := c.sched.auth(l.actor).keys
 		switch {
-		case !exists || i < 0 && l.permission != "active" && l.permission != "owner":
+		case !exists || (i < 0 && l.permission != "active" && l.permission != "owner"):
 			return &chainRefusal{3040000, "transaction_exception", "Transaction exception",
 				"action's authorizations include a non-existent permission: " + declared}
 		case i < 0:

@@ -52,7 +52,8 @@ func (n *Node) endpoints() map[string]handler {
 	}
 	set := func(path string, params paramKind, fn func([]byte) response) {
 		h := all[path]
-		h.params, h.fn = params, fn
+		h.params = params
+		h.fn = fn
 		all[path] = h
 	}
 	set("/v1/chain/get_info", anyParams, func([]byte) response { return ok200(n.info.Load().body) })
@@ -115,7 +116,8 @@ func (n *Node) endpoints() map[string]handler {
 		size := uint64(n.opts.num("chain-state-db-size-mb")) << 20
 		free := size - max(4364448, uint64(n.opts.profile().State))
 		if mb, left, ok := n.opts.simulatedSpace("state"); ok {
-			size, free = mb<<20, left<<20
+			size = mb << 20
+			free = left << 20
 		}
 		return ok200(fmt.Sprintf(`{"free_bytes":%s,"used_bytes":%s,"reclaimable_bytes":108152,"size":%s,"indices":[]}`,
 			largeNumber(free), largeNumber(size-free), largeNumber(size)))
@@ -209,7 +211,8 @@ func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) stri
 	if bad != nil {
 		return *bad
 	}
-	trxs, synthetic := make([]string, len(b.Trxs)), len(b.Trxs)-len(b.Sent)
+	trxs := make([]string, len(b.Trxs))
+	synthetic := len(b.Trxs) - len(b.Sent)
 	for i, id := range b.Trxs {
 		var s *signedTransaction
 		if i >= synthetic {
@@ -270,7 +273,8 @@ func (n *Node) getAccount(body []byte) response {
 	if !ok {
 		return unknownAccount(q.Name, "get_account")
 	}
-	auth, extra := n.chain.sched.auth(q.Name), n.chain.finalizers.permissionsJSON(q.Name)+a.permissionsJSON()
+	auth := n.chain.sched.auth(q.Name)
+	extra := n.chain.finalizers.permissionsJSON(q.Name) + a.permissionsJSON()
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
 	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,`+

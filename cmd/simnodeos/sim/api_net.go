@@ -17,9 +17,13 @@ const (
 // connectionJSON is one entry of /v1/net/connections; p is nil for a peer that is not connected.
 func connectionJSON(address string, p *peer) string {
 	var h Handshake
-	ip, port, when := "", "", "0"
+	ip := ""
+	port := ""
+	when := "0"
 	if p != nil {
-		h, ip, port = p.lastHandshake(), p.host, p.port
+		h = p.lastHandshake()
+		ip = p.host
+		port = p.port
 		if h.Time != 0 {
 			when = fmt.Sprintf(`"%d"`, h.Time)
 		}

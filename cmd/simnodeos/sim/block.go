@@ -39,7 +39,8 @@ func (h *Hash) UnmarshalText(b []byte) error {
 // less compares four 64-bit words in machine order. It breaks ties between equally good fork heads.
 func (h Hash) less(o Hash) bool {
 	for i := 0; i < 32; i += 8 {
-		a, b := binary.LittleEndian.Uint64(h[i:]), binary.LittleEndian.Uint64(o[i:])
+		a := binary.LittleEndian.Uint64(h[i:])
+		b := binary.LittleEndian.Uint64(o[i:])
 		if a != b {
 			return a < b
 		}

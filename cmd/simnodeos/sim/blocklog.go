@@ -93,14 +93,16 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 			if err != nil {
 				return l, err
 			}
-			l.old, l.genesis = append(l.old, s), genesis
+			l.old = append(l.old, s)
+			l.genesis = genesis
 		}
 	}
 	slices.SortFunc(l.old, func(a, b *logFile) int { return int(int64(a.first) - int64(b.first)) })
 	if f.exists(f.log()) {
 		cur, genesis, err := openLogFile(f.log())
 		if cur != nil {
-			l.cur, l.genesis = cur, genesis
+			l.cur = cur
+			l.genesis = genesis
 		}
 		if err != nil {
 			return l, err
@@ -181,7 +183,8 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 	if len(idx) > 0 {
 		var tail [8]byte
 		_, err := file.ReadAt(tail[:], l.end-8)
-		at, want := binary.LittleEndian.Uint64(tail[:]), binary.LittleEndian.Uint64(idx[len(idx)-8:])
+		at := binary.LittleEndian.Uint64(tail[:])
+		want := binary.LittleEndian.Uint64(idx[len(idx)-8:])
 		if err != nil || at > uint64(l.end) {
 			return l, h.Genesis, newError(3190000, "block_log_exception", "Block log exception",
 				fmt.Sprintf("Read outside of file: position %d, blknum_offset 14, file size %d", at, l.end), "", site{"block_log.cpp", 261, "block_num_at"})

@@ -77,7 +77,8 @@ func (l *logFile) prune(retain uint32) error {
 	}
 	from, err1 := l.position(l.origin)
 	to, err2 := l.position(l.first)
-	from, to = (from+pageSize-1)/pageSize*pageSize, to/pageSize*pageSize
+	from = (from + pageSize - 1) / pageSize * pageSize
+	to = to / pageSize * pageSize
 	if err := errors.Join(err1, err2); err != nil || to <= from {
 		return err
 	}

@@ -43,7 +43,8 @@ func (s *httpServer) listenByCategory() error {
 	}
 	slices.Sort(addresses)
 	for _, a := range addresses {
-		network, at := "tcp", a
+		network := "tcp"
+		at := a
 		if strings.HasPrefix(a, "/") || strings.HasPrefix(a, ".") {
 			network, at = "unix", s.node.opts.path(s.node.opts.dataDir, a)
 			_ = os.Remove(at)

@@ -103,7 +103,8 @@ type arguments struct {
 
 func (a action) arguments() (args arguments) {
 	r := unpacker{rest: a.data}
-	if args.caller = a.account; a.name != "cpu" {
+	args.caller = a.account
+	if a.name != "cpu" {
 		args.caller = r.name()
 	}
 	if a.name == "powerup" {

@@ -208,7 +208,8 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 		}
 		return strings.Join(parts, ",")
 	}
-	gone, fresh := list(removed, newIDs), list(branch, oldIDs)
+	gone := list(removed, newIDs)
+	fresh := list(branch, oldIDs)
 	applied := 0
 	for _, n := range branch {
 		if !oldIDs[n.id] {

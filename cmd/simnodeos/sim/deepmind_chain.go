@@ -98,7 +98,8 @@ type execution struct {
 // transaction prints a transaction's execution. As in nodeos, top-level actions get the first ordinals, and each runs
 // before its notifications.
 func (w *blockTrace) transaction(id Hash, actions ...action) {
-	runs, executed := make([]execution, len(actions)), 0
+	runs := make([]execution, len(actions))
+	executed := 0
 	for i, a := range actions {
 		w.sequence++
 		runs[i] = execution{action: a, receiver: a.account, sequence: w.sequence}

@@ -58,7 +58,8 @@ func (r *recording) start(head uint32) ([]byte, error) {
 	if _, err := r.readTo(head, false); head < 2 || r.version == "" {
 		return nil, err
 	}
-	abis, sequence := map[string][]byte{}, uint64(0)
+	abis := map[string][]byte{}
+	sequence := uint64(0)
 	for _, step := range r.history {
 		if step.block <= r.head {
 			sequence = step.sequence

@@ -43,7 +43,8 @@ func (n *Node) finalizerKeys() (keys []string) {
 }
 
 func (n *Node) openSafety() (*safetyFile, error) {
-	own, always := n.finalizerKeys(), n.opts.flag("sim-finalizer")
+	own := n.finalizerKeys()
+	always := n.opts.flag("sim-finalizer")
 	if len(own) == 0 && !always {
 		return nil, nil
 	}
@@ -85,7 +86,7 @@ func safetyKeyOf(key string) string {
 
 // vote records this node's votes for a new head, if there are any. Main thread only.
 func (s *safetyFile) vote(n *node, votes []vote) error {
-	if s == nil || !s.always && len(votes) == 0 {
+	if s == nil || (!s.always && len(votes) == 0) {
 		return nil
 	}
 	for _, key := range s.ownKeys {

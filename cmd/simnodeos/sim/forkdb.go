@@ -54,9 +54,11 @@ func (f finality) extend(parent *node, b *Block) *node {
 		n.lib = max(parent.lib, n.num-min(n.num-1, max(f.lag, 1)))
 		return n
 	}
-	n.lastProduced, n.lastImplied = maps.Clone(parent.lastProduced), maps.Clone(parent.lastImplied)
+	n.lastProduced = maps.Clone(parent.lastProduced)
+	n.lastImplied = maps.Clone(parent.lastImplied)
 	if n.lastProduced == nil {
-		n.lastProduced, n.lastImplied = map[string]uint32{}, map[string]uint32{}
+		n.lastProduced = map[string]uint32{}
+		n.lastImplied = map[string]uint32{}
 	}
 	n.lastProduced[b.Producer] = n.num
 	quorum := len(f.names)*2/3 + 1
@@ -186,7 +188,9 @@ func (f *forkDB) advance(n *node) {
 		}
 	}
 	n.parent = nil
-	f.root, f.nodes, f.best = n, keep, n
+	f.root = n
+	f.nodes = keep
+	f.best = n
 	for _, m := range keep {
 		if better(m, f.best) {
 			f.best = m

@@ -177,7 +177,8 @@ func (l *historyLog) indexEntry(id Hash, length int) error {
 		return fmt.Errorf("%s has entries out of order", l.file.Name())
 	}
 	_, err := l.index.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(l.size)), int64(at)*offsetSize)
-	l.ids, l.size = append(l.ids[:at], id), l.size+int64(length)
+	l.ids = append(l.ids[:at], id)
+	l.size += int64(length)
 	return err
 }
 

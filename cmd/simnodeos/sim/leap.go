@@ -28,6 +28,7 @@ func (a *arrivals) add(n *node) {
 func (a *arrivals) take() (blocks []*node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	blocks, a.blocks = a.blocks, nil
+	blocks = a.blocks
+	a.blocks = nil
 	return blocks
 }

@@ -74,7 +74,8 @@ func (c *controller) identify(g *genesis, o *options) error {
 
 // reachHead carries out the second step of the plan: it replays the block log and sets the head (N6).
 func (n *Node) reachHead() error {
-	c, p := n.chain, n.startPlan
+	c := n.chain
+	p := n.startPlan
 	n.startPlan.reversible = nil // release the blocks, which can be large; p has a copy
 	if p.failure != nil {
 		return p.failure
@@ -91,7 +92,8 @@ func (n *Node) reachHead() error {
 		return err
 	}
 	rule := finality{c.sched.names, c.savanna, c.finalizers != nil, uint32(n.opts.num("sim-lib-lag"))}
-	tip, perBlock := p.base, n.opts.profile().Block
+	tip := p.base
+	perBlock := n.opts.profile().Block
 	for tip.num < c.disk.last() {
 		simulateWork(perBlock, n.term)
 		var err error
@@ -112,7 +114,7 @@ func (n *Node) reachHead() error {
 }
 
 func (n *Node) ensureLog(p startPlan) error {
-	if p.newLogAt == 0 || n.chain.disk != nil && n.chain.disk.first() == p.newLogAt {
+	if p.newLogAt == 0 || (n.chain.disk != nil && n.chain.disk.first() == p.newLogAt) {
 		return nil
 	}
 	log, err := createBlockLog(n.dirs, n.opts.strides(), p.genesis.raw, p.newLogAt)
@@ -145,7 +147,8 @@ func (c *controller) applyFromLog(rule finality, parent *node) (*node, error) {
 
 // loadForkDB adds the plan's reversible blocks that descend from root, and sets the head.
 func (c *controller) loadForkDB(rule finality, root *node, p startPlan) error {
-	c.forks, c.head = newForkDB(rule, root), root
+	c.forks = newForkDB(rule, root)
+	c.head = root
 	for _, b := range p.reversible {
 		if c.forks.find(b.Previous) == nil {
 			continue

@@ -11,7 +11,8 @@ import (
 // takeInventory reads the startup inputs, and fails if any single one is invalid (N3). It leaves the block log open in
 // n.chain.disk. Opening can prune or remove the log, so the log is not opened if the state already prevents startup.
 func (n *Node) takeInventory() (inventory, error) {
-	o, f := n.opts, n.dirs
+	o := n.opts
+	f := n.dirs
 	in := inventory{
 		state: f.peekState(), head: readOptional[savedHead](f.head()),
 		leap: n.chain.leap, stateMiB: o.stateSize().mib, firstBlock: max(1, o.profile().Head),
@@ -80,7 +81,8 @@ func (f folders) peekState() *stateHead {
 
 // prepareFolders deletes data as the options request (N7), and creates missing folders.
 func (n *Node) prepareFolders() error {
-	o, f := n.opts, n.dirs
+	o := n.opts
+	f := n.dirs
 	if filepath.IsAbs(o.get("snapshots-dir")) && !f.exists(f.snapshots) { // nodeos creates only a relative one
 		return newError(3170007, "snapshot_directory_not_found_exception", "The configured snapshot directory does not exist",
 			"No such directory '"+f.snapshots+"'", "", ownSite)
@@ -88,7 +90,8 @@ func (n *Node) prepareFolders() error {
 	if schedule, err := os.ReadFile(filepath.Join(f.snapshots, "snapshot-schedule.json")); err == nil && !json.Valid(schedule) {
 		return errors.New("snapshot-schedule.json is not JSON") // fact 81
 	}
-	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")
+	wipe := o.flag("delete-all-blocks")
+	salvage := o.flag("hard-replay-blockchain")
 	var err error
 	switch {
 	case wipe || salvage:

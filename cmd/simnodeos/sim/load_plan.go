@@ -71,11 +71,13 @@ func planStart(in inventory) (startPlan, error) {
 	p := startPlan{source: in.source(), genesis: g}
 	switch p.source {
 	case fromLastStop:
-		if p.failure = in.resumeError(); p.failure == nil {
+		p.failure = in.resumeError()
+		if p.failure == nil {
 			p.continueFrom(in.stoppedAt(), in.forks, in.log)
 		}
 	case fromSnapshot:
-		if p.beginAt(in.snapshot.Head.node(), in.log); in.log.empty() {
+		p.beginAt(in.snapshot.Head.node(), in.log)
+		if in.log.empty() {
 			p.newLogAt = p.base.num + 1
 			if in.forkFile && !in.leap {
 				p.failure = errForksWithoutLog
@@ -96,14 +98,19 @@ func planStart(in inventory) (startPlan, error) {
 
 // beginAt plans a new state that starts at base.
 func (p *startPlan) beginAt(base *node, log *logExtent) {
-	p.base, p.head, p.headNum = base, base.id, base.num
+	p.base = base
+	p.head = base.id
+	p.headNum = base.num
 	if log == nil {
 		p.newLogAt = base.num
 	}
 }
 
 func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExtent) {
-	p.base, p.reversible, p.head, p.headNum = forks.Root.node(), forks.Blocks, head.Head, head.Num
+	p.base = forks.Root.node()
+	p.reversible = forks.Blocks
+	p.head = head.Head
+	p.headNum = head.Num
 	irreversible := p.base.num
 	if log.empty() {
 		p.newLogAt = irreversible + 1

@@ -139,7 +139,8 @@ func parseLogging(data []byte) (map[string]sink, error) {
 	if err := json.Unmarshal(data, &conf); err != nil {
 		return nil, fmt.Errorf("logging.json: %w", err)
 	}
-	streams, files := map[string]int{}, map[string]string{}
+	streams := map[string]int{}
+	files := map[string]string{}
 	for _, a := range conf.Appenders {
 		if a.Enabled == nil {
 			a.Enabled = &enabled
@@ -196,7 +197,7 @@ func (l *logger) logFrom(thread, name string, lv level, at site, format string, 
 	if !ok {
 		s = l.sinks[logDefault]
 	}
-	if lv < s.level || len(s.fds) == 0 || l.mute != "" && strings.HasPrefix(fmt.Sprintf(format, args...), l.mute) {
+	if lv < s.level || len(s.fds) == 0 || (l.mute != "" && strings.HasPrefix(fmt.Sprintf(format, args...), l.mute)) {
 		return
 	}
 	prefix := ""

@@ -123,7 +123,8 @@ func (n *Node) run(argErr error) int {
 	if argErr == nil && !n.interrupted() {
 		if argErr = n.reachHead(); argErr == nil {
 			started = true
-			n.chain.info, n.chain.lib = n.cacheInfo, n.snaps.irreversible
+			n.chain.info = n.cacheInfo
+			n.chain.lib = n.snaps.irreversible
 			n.cacheInfo()
 			argErr = n.startPlugins()
 		}
@@ -276,7 +277,7 @@ var apiPlugin = map[string]string{
 
 func (n *Node) serves(category string) bool {
 	p := apiPlugin[category]
-	return p == "" && (n.hasPlugin("chain_api") || n.hasPlugin("http")) || p != "" && n.hasPlugin(p)
+	return (p == "" && (n.hasPlugin("chain_api") || n.hasPlugin("http"))) || (p != "" && n.hasPlugin(p))
 }
 
 func (n *Node) logEndpoints(categories ...string) {
@@ -305,7 +306,8 @@ func (n *Node) startNetwork() error {
 		conns: map[int]*peer{}, wanted: map[string]*wantedPeer{},
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
-	n.net, nw.relayed = nw, n.relayed
+	n.net = nw
+	nw.relayed = n.relayed
 	var waiting atomic.Bool // notify the main thread once, however many blocks arrive
 	nw.incoming = func() {
 		if waiting.CompareAndSwap(false, true) {
@@ -320,7 +322,8 @@ func (n *Node) startNetwork() error {
 	n.log.log(logNet, levelInfo, netSite(4518, "plugin_startup"), "my node_id is %s", nw.nodeID)
 	n.log.log(logNet, levelInfo, netSite(4605, "plugin_startup"), "setting block_sync_rate_limit to 0.00000000000000000 megabytes per second")
 	endpoints := o.endpoints()
-	if nw.address = o.first("p2p-server-address"); nw.address == "" && len(endpoints) > 0 {
+	nw.address = o.first("p2p-server-address")
+	if nw.address == "" && len(endpoints) > 0 {
 		nw.address = endpoints[0]
 	}
 	for _, endpoint := range endpoints {

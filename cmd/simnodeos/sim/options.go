@@ -83,7 +83,8 @@ var optionSpecs = func() map[string]optionSpec {
 		specs[f[1]] = optionSpec{name: f[1], short: f[2], def: strings.Trim(f[4], `"`), flag: f[3] == "flag", config: f[0] == "c"}
 	}
 	wasm := specs["wasm-runtime"]
-	wasm.flag, wasm.def = false, "eos-vm-jit"
+	wasm.flag = false
+	wasm.def = "eos-vm-jit"
 	specs["wasm-runtime"] = wasm
 	for name, def := range simOptions {
 		specs[name] = optionSpec{name: name, short: "-", def: strings.TrimPrefix(def, "flag"), flag: def == "flag", config: true}
@@ -156,9 +157,13 @@ func parseArgs(args []string) (*options, error) {
 	o := &options{}
 	home, _ := os.UserHomeDir()
 	base := filepath.Join(home, ".local/share/eosio/nodeos")
-	o.configDir, o.dataDir = filepath.Join(base, "config"), filepath.Join(base, "data")
+	o.configDir = filepath.Join(base, "config")
+	o.dataDir = filepath.Join(base, "data")
 	for i := 0; i < len(args); i++ {
-		name, value, spec, hasValue := args[i], "", optionSpec{}, false
+		name := args[i]
+		value := ""
+		spec := optionSpec{}
+		hasValue := false
 		switch {
 		case strings.HasPrefix(name, "--"):
 			long := name[2:]
@@ -173,14 +178,16 @@ func parseArgs(args []string) (*options, error) {
 				}
 			}
 			if len(name) > 2 {
-				value, hasValue = name[2:], true
+				value = name[2:]
+				hasValue = true
 			}
 		}
 		if spec.name == "" {
 			return o, initializeError(248, "Unknown option '%s' passed as command line argument", name)
 		}
 		if !spec.flag && !hasValue {
-			if i++; i >= len(args) {
+			i++
+			if i >= len(args) {
 				return o, &optionError{thrown: "Throw location unknown (consider using BOOST_THROW_EXCEPTION)",
 					dynamic: "boost::program_options::invalid_command_line_syntax",
 					message: fmt.Sprintf("the required argument for option '--%s' is missing", spec.name)}
@@ -227,15 +234,16 @@ func (o *options) readConfig() error {
 	}
 	atDefault := map[string]bool{}
 	for _, line := range lines {
-		name, value := line.Key, line.Value
+		name := line.Key
+		value := line.Value
 		spec, ok := optionSpecs[name]
 		if !ok || !spec.config {
 			return initializeError(324, "Unknown option '%s' inside the config file %s", name, o.configFile)
 		}
-		if spec.def != "" && (value == spec.def || spec.def == "1" && value == "true" || spec.def == "0" && value == "false") {
+		if spec.def != "" && (value == spec.def || (spec.def == "1" && value == "true") || (spec.def == "0" && value == "false")) {
 			atDefault[name] = true
 		}
-		if spec.flag && !isTrue(value) || given[name] && !slices.Contains(additiveOptions, name) {
+		if (spec.flag && !isTrue(value)) || (given[name] && !slices.Contains(additiveOptions, name)) {
 			continue // a false flag counts as absent; the command line overrides
 		}
 		o.settings = append(o.settings, setting{name, value, false})

@@ -89,7 +89,8 @@ func (n *network) listen(endpoint string) error {
 func (n *network) accept(c net.Conn) {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()
-	fromHost, all := 0, 0
+	fromHost := 0
+	all := 0
 	for _, p := range n.conns {
 		if p.outgoing == nil {
 			all++
@@ -99,7 +100,7 @@ func (n *network) accept(c net.Conn) {
 		}
 	}
 	n.mu.Unlock()
-	if n.maxNodes > 0 && fromHost >= n.maxNodes || n.clients > 0 && all >= n.clients {
+	if (n.maxNodes > 0 && fromHost >= n.maxNodes) || (n.clients > 0 && all >= n.clients) {
 		_ = c.Close()
 		return
 	}
@@ -187,7 +188,8 @@ func (n *network) run() {
 
 func (n *network) monitor() {
 	n.mu.Lock()
-	in, out := 0, 0
+	in := 0
+	out := 0
 	for _, p := range n.conns {
 		if p.outgoing == nil {
 			in++

@@ -53,7 +53,7 @@ func (n *network) start(c net.Conn, w *wantedPeer) {
 	p := &peer{net: n, conn: c, outgoing: w, host: host, port: port, known: map[Hash]bool{}, wake: make(chan struct{}, 1),
 		done: make(chan struct{}), opened: time.Now()}
 	n.mu.Lock()
-	if n.isClosed() || w != nil && n.wanted[w.address] != w {
+	if n.isClosed() || (w != nil && n.wanted[w.address] != w) {
 		n.mu.Unlock()
 		_ = c.Close()
 		return

@@ -101,7 +101,8 @@ func (s situation) plan() plan {
 		case p.obstacle != nil:
 			p.action, p.wake = actionFollow, s.now.Add(slotDuration)
 		case p.slot%chain.WindowSlots == 0 && s.now.Before(windowOpens):
-			p.action, p.wake = actionWait, windowOpens
+			p.action = actionWait
+			p.wake = windowOpens
 		default:
 			p.action, p.wake = actionProduce, s.dueTime(p.slot)
 		}

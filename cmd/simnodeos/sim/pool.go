@@ -27,7 +27,8 @@ func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e ef
 		}
 		next, refusal := c.execute(e, t, slot)
 		if refusal == nil {
-			packed, e = append(packed, t), next
+			packed = append(packed, t)
+			e = next
 		}
 		return refusal != nil
 	})

@@ -53,7 +53,8 @@ func (p *production) finish(d *draft) error {
 // assemble fills a block (B12). It runs when the block is due, to include whatever has arrived since the block was
 // started.
 func (p *production) assemble(d *draft) *Block {
-	c, o := p.node.chain, p.node.opts
+	c := p.node.chain
+	o := p.node.opts
 	b := &Block{
 		Trxs:        syntheticTransactions(o.float("sim-trx-rate")),
 		Fill:        randomBytes(min(max(o.num("sim-block-bytes"), 0), maxFillBytes)),
@@ -61,7 +62,8 @@ func (p *production) assemble(d *draft) *Block {
 	}
 	waiting, _ := c.pack(d.parent, d.slot)
 	for _, t := range waiting {
-		b.Trxs, b.Sent = append(b.Trxs, t.id), append(b.Sent, t.signed)
+		b.Trxs = append(b.Trxs, t.id)
+		b.Sent = append(b.Sent, t.signed)
 	}
 	_, version := c.sched.at(d.slot)
 	b.Header = Header{
@@ -76,7 +78,8 @@ func (p *production) assemble(d *draft) *Block {
 
 // sign waits for the signers to respond (B9). The ledger records every signed block, even one that fails later.
 func (p *production) sign(b *Block, auth authority) (err error) {
-	digest, began := b.Digest(p.node.chain.savanna), time.Now()
+	digest := b.Digest(p.node.chain.savanna)
+	began := time.Now()
 	if b.Sigs, err = p.signers.sign(auth, digest); err != nil {
 		return err
 	}

@@ -109,7 +109,8 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.lastRead) > 50*time.Millisecond {
-		s.lastRead, s.changes = time.Now(), nil
+		s.lastRead = time.Now()
+		s.changes = nil
 		for line := range strings.Lines(readSimFile(s.path)) {
 			from, list, ok := strings.Cut(strings.TrimSpace(line), " ")
 			if n, err := strconv.ParseUint(from, 10, 32); ok && err == nil {
@@ -119,7 +120,8 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 	}
 	for i, c := range s.changes {
 		if slot >= c.from {
-			names, version = c.names, i+1
+			names = c.names
+			version = i + 1
 		}
 	}
 	return names, version

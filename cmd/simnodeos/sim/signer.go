@@ -87,7 +87,8 @@ type keosdProvider struct {
 func clientSite(line int, fn string) site { return site{"http_client.cpp", line, fn} }
 
 func (p *keosdProvider) sign(digest Hash) (string, error) {
-	network, path := "tcp", "/"
+	network := "tcp"
+	path := "/"
 	var addr, host string
 	switch p.proto {
 	case "http":
@@ -99,13 +100,16 @@ func (p *keosdProvider) sign(digest Hash) (string, error) {
 		if i := strings.LastIndexByte(authority, '@'); i >= 0 {
 			authority = authority[i+1:]
 		}
-		if addr = authority; !strings.Contains(authority, ":") {
+		addr = authority
+		if !strings.Contains(authority, ":") {
 			addr += ":80"
 		}
 		host = strings.TrimSuffix(authority, ":80")
 	case "unix":
 		p.findSocket()
-		network, addr, host = "unix", p.socket, p.socket
+		network = "unix"
+		addr = p.socket
+		host = p.socket
 	default:
 		return "", newError(0, "exception", "unspecified", "Unknown protocol "+p.proto, fmt.Sprintf(`{"proto":%q}`, p.proto),
 			clientSite(181, "create_connection"))

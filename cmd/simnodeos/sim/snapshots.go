@@ -49,7 +49,8 @@ func (s *snapshots) write(head *node) error {
 	if err != nil {
 		return err
 	}
-	p, runs := s.node.opts.profile(), s.node.state.head.Runs
+	p := s.node.opts.profile()
+	runs := s.node.state.head.Runs
 	if p.State > 0 {
 		runs = runs * p.Snapshot / p.State
 	}

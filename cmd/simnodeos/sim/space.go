@@ -14,9 +14,11 @@ func (n *Node) space() (s space, ok bool) {
 	if unix.Statfs(n.dirs.data, &st) != nil {
 		return s, false
 	}
-	s.capacity, s.available = st.Blocks*uint64(st.Bsize), st.Bavail*uint64(st.Bsize)
+	s.capacity = st.Blocks * uint64(st.Bsize)
+	s.available = st.Bavail * uint64(st.Bsize)
 	if size, free, ok := n.opts.simulatedSpace("disk"); ok {
-		s.capacity, s.available = size<<20, free<<20
+		s.capacity = size << 20
+		s.available = free << 20
 	}
 	percent := n.opts.num("resource-monitor-space-threshold")
 	s.threshold = s.capacity * uint64(100-percent) / 100
@@ -41,7 +43,7 @@ func (n *Node) watchSpace() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
 		for {
-			if s, ok := n.space(); ok && n.spaceExceeded(s) || n.stateExhausted() {
+			if s, ok := n.space(); (ok && n.spaceExceeded(s)) || n.stateExhausted() {
 				n.post(n.quit)
 				return
 			}

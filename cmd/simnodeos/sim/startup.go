@@ -82,7 +82,7 @@ func (n *Node) initialize() error {
 // checkHTTP applies nodeos' rule for http-category-address.
 func (n *Node) checkHTTP() error {
 	o := n.opts
-	if !o.isSet("http-category-address") || o.get("http-server-address") == "http-category-address" && !o.isSet("unix-socket-path") {
+	if !o.isSet("http-category-address") || (o.get("http-server-address") == "http-category-address" && !o.isSet("unix-socket-path")) {
 		return nil
 	}
 	at := site{"http_plugin.cpp", 438, "plugin_initialize"}
@@ -168,7 +168,8 @@ func (n *Node) initProducer() error {
 func cleanNames(names []string) []string {
 	var out []string
 	for _, n := range names {
-		if n = strings.TrimSpace(n); n != "" && !slices.Contains(out, n) {
+		n = strings.TrimSpace(n)
+		if n != "" && !slices.Contains(out, n) {
 			out = append(out, n)
 		}
 	}

@@ -281,7 +281,8 @@ func (s *stateFile) close(head Hash) error {
 	var err error
 	if head != (Hash{}) {
 		if s.head.Sum, err = s.sum(nil, s.head.Runs); err == nil {
-			s.head.Head, s.head.Unborn = head, false
+			s.head.Head = head
+			s.head.Unborn = false
 			err = s.writeHead()
 		}
 	}

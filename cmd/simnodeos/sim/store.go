@@ -94,7 +94,9 @@ func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) 
 		return append(append(append(le.AppendUint64(b, 1), name...), 0), row...)
 	}
 	b := le.AppendUint32(le.AppendUint32(nil, nodeosSnapshotMagic), 1)
-	version, beforeID := uint32(8), []byte{0, 1} // as under Savanna
+	// as under Savanna
+	version := uint32(8)
+	beforeID := []byte{0, 1}
 	if leap {
 		version, beforeID = 6, le.AppendUint32(nil, block.Num())
 	}

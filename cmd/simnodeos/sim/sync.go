@@ -66,7 +66,8 @@ func (p *peer) promptIfBehind(h Handshake) {
 
 func (p *peer) ask(from uint32) {
 	p.mu.Lock()
-	p.asked, p.requestedFrom = true, from
+	p.asked = true
+	p.requestedFrom = from
 	p.mu.Unlock()
 	p.send(msgRequest, request{From: from, Limit: syncSpan})
 }

@@ -37,7 +37,7 @@ func (n *Node) getTableRows(body []byte) response {
 			httpDetail{"Unable to parse valid input from POST body", "http_plugin.hpp", 278, "parse_params"})
 	}
 	_, account := n.chain.sched.auths[q.Code]
-	account = account && q.Code != "" || q.Code == "eosio"
+	account = (account && q.Code != "") || q.Code == "eosio"
 	table := false
 	var rows []tableRow
 	lines := n.chain.producerRows()
@@ -69,7 +69,7 @@ func (n *Node) getTableRows(body []byte) response {
 	slices.SortStableFunc(rows, func(a, b tableRow) int { return cmp.Compare(tableKey(a.Key), tableKey(b.Key)) })
 	rows = slices.DeleteFunc(rows, func(r tableRow) bool {
 		k := tableKey(r.Key)
-		return q.Lower != "" && k < tableKey(q.Lower) || q.Upper != "" && k > tableKey(q.Upper)
+		return (q.Lower != "" && k < tableKey(q.Lower)) || (q.Upper != "" && k > tableKey(q.Upper))
 	})
 	if q.Reverse {
 		slices.Reverse(rows)
@@ -81,7 +81,8 @@ func (n *Node) getTableRows(body []byte) response {
 	}
 	parts := make([]string, len(rows))
 	for i, r := range rows {
-		if parts[i] = string(r.Row); !q.JSON {
+		parts[i] = string(r.Row)
+		if !q.JSON {
 			parts[i] = `"` + hex.EncodeToString(r.Row) + `"`
 		}
 	}

@@ -56,7 +56,8 @@ func (n *Node) transact(body []byte, dry bool) response {
 			r = n.actfinkey(a.data, dry)
 		}
 	}
-	status, except := 202, "null"
+	status := 202
+	except := "null"
 	if dry {
 		status = 200
 	}
@@ -80,7 +81,9 @@ func (n *Node) actfinkey(data []byte, dry bool) *chainRefusal {
 	if size <= 0 || length != uint64(len(data)-8-size) {
 		return contractRefusal(cutOff)
 	}
-	f, key, name := n.chain.finalizers, string(data[8+size:]), ""
+	f := n.chain.finalizers
+	key := string(data[8+size:])
+	name := ""
 	c := f.contract()
 	for _, k := range c.policy() {
 		if nameValue(k.name) == binary.LittleEndian.Uint64(data) {

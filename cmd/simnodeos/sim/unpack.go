@@ -40,7 +40,8 @@ func (s signedTransaction) unpack() (transaction, error) {
 	if err != nil {
 		return transaction{}, err
 	}
-	t, r := transaction{signed: s, packed: packed, id: sha256.Sum256(packed)}, unpacker{rest: packed}
+	t := transaction{signed: s, packed: packed, id: sha256.Sum256(packed)}
+	r := unpacker{rest: packed}
 	t.expires = time.Unix(int64(binary.LittleEndian.Uint32(r.take(4))), 0)
 	t.refNum, t.refPrefix = binary.LittleEndian.Uint16(r.take(2)), binary.LittleEndian.Uint32(r.take(4))
 	r.length() // net usage

@@ -36,7 +36,7 @@ func commit() string {
 func afterSpring12() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(Version, "v%d.%d", &major, &minor)
-	return err == nil && (major == 1 && minor > 2 || major == 2)
+	return err == nil && ((major == 1 && minor > 2) || major == 2)
 }
 
 func fullVersion() string { return Version + "-" + commit() }

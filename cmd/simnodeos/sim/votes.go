@@ -94,7 +94,8 @@ func (f *finalizers) recordVote(v vote) bool {
 	}
 	if f.votes[v.ID] == nil {
 		f.votes[v.ID] = map[string]bool{}
-		if f.order = append(f.order, v.ID); len(f.order) > 100 {
+		f.order = append(f.order, v.ID)
+		if len(f.order) > 100 {
 			delete(f.votes, f.order[0])
 			f.order = f.order[1:]
 		}
@@ -113,7 +114,8 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 	if c := n.block.Certificate; c != nil {
 		f.promote(c.Num)
 	}
-	policy, now := f.active(), f.clock.now()
+	policy := f.active()
+	now := f.clock.now()
 	f.expectVotes(n, now)
 	if c := n.block.Certificate; c != nil {
 		for _, key := range c.Keys {

@@ -38,7 +38,8 @@ func (n *Node) writeState() {
 	n.log.raw(writing + "this could take a moment...\n")
 	for begun := time.Now(); ; {
 		left := takes - time.Since(begun)
-		if simulateWork(min(left, time.Second), nil); left <= time.Second {
+		simulateWork(min(left, time.Second), nil)
+		if left <= time.Second {
 			break
 		}
 		n.log.raw(fmt.Sprintf("%s%d%% complete...\n", writing, 100*time.Since(begun)/takes))
