@@ -295,7 +295,8 @@ func (c *Config) Missing() error {
 			continue
 		}
 		before := len(found)
-		if c.checkReadable(&found, at+"encryption_key_file", r.EncryptionKeyFile, true); len(found) > before {
+		c.checkReadable(&found, at+"encryption_key_file", r.EncryptionKeyFile, true)
+		if len(found) > before {
 			continue
 		}
 		var keys []age.Identity
@@ -318,7 +319,8 @@ func (c *Config) Missing() error {
 
 // mixesKeyTypes reports whether a repository mixes post-quantum and classic keys.
 func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
-	quantum, all := 0, len(keys)
+	quantum := 0
+	all := len(keys)
 	for _, k := range keys {
 		if _, ok := k.(*age.HybridIdentity); ok {
 			quantum++
@@ -371,7 +373,7 @@ func (c *Config) checkFetchURL(found *problems, key, value, ending string) (sche
 	if !isURL {
 		return ""
 	}
-	if u, err := url.Parse(value); err != nil || u.Host == "" || scheme != "https" && scheme != "http" {
+	if u, err := url.Parse(value); err != nil || u.Host == "" || (scheme != "https" && scheme != "http") {
 		found.add(c, key, "write https://HOST/FILE"+ending+", or a path; percent-encode / ? # and % in a password",
 			"is not a URL that can be fetched")
 		return ""

@@ -49,7 +49,8 @@ func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 			}
 		}
 	}
-	next.set, next.origin = from.set, from.origin
+	next.set = from.set
+	next.origin = from.origin
 	return &next
 }
 

@@ -18,7 +18,8 @@ var (
 func (c *Config) TemplateMap() (kube.ConfigMap, bool) {
 	namespace, name, ok := strings.Cut(c.Node.ConfigMap, "/")
 	if !ok {
-		namespace, name = "", c.Node.ConfigMap
+		namespace = ""
+		name = c.Node.ConfigMap
 	}
 	return kube.ConfigMap{Namespace: namespace, Name: name, Key: c.Node.ConfigMapKey}, name != ""
 }

@@ -77,7 +77,7 @@ func (c *Config) checkAPIs(found *problems, key string, apis []string) {
 	}
 	for i, api := range apis {
 		switch u, err := url.Parse(api); {
-		case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
+		case err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "":
 			found.add(c, key, example, "entry %d is not an https:// URL", i+1)
 		case u.User != nil || strings.ContainsAny(api, "?#"):
 			found.add(c, key, "these URLs appear in logs and alerts", "entry %d has a user, a query or a fragment", i+1)

@@ -61,5 +61,5 @@ func (c *Config) isKnownPath(key, path string) bool {
 	defaults.Manager.Home = c.Manager.Home
 	defaults.fill()
 	f, ok := defaults.field(key)
-	return ok && f.value.String() == path || redact.CheckPath(path) == nil
+	return (ok && f.value.String() == path) || redact.CheckPath(path) == nil
 }

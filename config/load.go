@@ -55,7 +55,9 @@ func (c *Config) Again() (*Config, error) { return Load(c.file, c.environ, c.fla
 // Parse is like Load, but reads no files, derives no defaults, and checks only key names and types.
 func Parse(file string, text []byte, environ []string, flags map[string]string) (*Config, error) {
 	c := Default()
-	c.file, c.environ, c.flags = file, environ, flags
+	c.file = file
+	c.environ = environ
+	c.flags = flags
 	text, err := textfile.Decode(text)
 	if err != nil {
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be UTF-8 text"}

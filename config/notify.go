@@ -82,7 +82,8 @@ func (c *Config) CheckReceivers() error {
 		c.checkNotWritable(&found, [2]string{"notify.on_event", n.OnEvent})
 	}
 	if n.WebhookFile != "" {
-		if c.checkReadable(&found, "notify.webhook_file", n.WebhookFile, true); len(found) == 0 ||
+		c.checkReadable(&found, "notify.webhook_file", n.WebhookFile, true)
+		if len(found) == 0 ||
 			keyOf(found[len(found)-1]) != "notify.webhook_file" {
 			if _, err := n.Webhook(); err != nil {
 				found.add(c, "notify.webhook_file", webhookHint(n.Format), "%v", err)
@@ -132,7 +133,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 		return nil, errors.New("the file is empty")
 	case strings.ContainsAny(line, " \t\r\n"):
 		return nil, errors.New("the file contains more than a URL")
-	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
+	case err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
 	case u.Scheme == "http" && !isPrivateHost(u.Hostname()):
 		return nil, errors.New("the URL begins with http://, so anybody on the network path could read the secret in it")

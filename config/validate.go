@@ -276,7 +276,7 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.stop_limit", "the default is 1h, or node.stop_timeout if that is longer",
 			"must be node.stop_timeout (%s) or more", n.StopTimeout)
 	}
-	if n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox || n.SnapshotEvery < 0 {
+	if (n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox) || n.SnapshotEvery < 0 {
 		found.add(c, "node.snapshot_every", "by default it depends on how long a snapshot takes; 0s turns snapshots off",
 			"must be 1m or more")
 	}
@@ -306,7 +306,7 @@ func (c *Config) checkNode(found *problems) {
 // setsBlockSigner reports whether arg sets a block-signing provider. Finalizer (BLS) keys are allowed, since only
 // nodeos can hold them.
 func setsBlockSigner(arg string) bool {
-	return strings.Contains(arg, "signature-provider") && !strings.Contains(arg, "PUB_BLS_") || strings.Contains(arg, "=KEY:") && !strings.Contains(arg, "PUB_BLS_")
+	return (strings.Contains(arg, "signature-provider") && !strings.Contains(arg, "PUB_BLS_")) || (strings.Contains(arg, "=KEY:") && !strings.Contains(arg, "PUB_BLS_"))
 }
 
 func (c *Config) checkSigner(found *problems) {
@@ -446,8 +446,8 @@ func (c *Config) checkReadable(found *problems, key, file string, private bool) 
 	}
 	note := ""
 	if err != nil && private && !c.isKnownPath(key, file) {
-		err, note = errors.Unwrap(err),
-			"; this key takes a path, absolute or relative to the home, not the secret itself"
+		err = errors.Unwrap(err)
+		note = "; this key takes a path, absolute or relative to the home, not the secret itself"
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(key, "tls."):
@@ -495,5 +495,5 @@ func isLoopback(host string) bool {
 
 func isUnspecified(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "" || err == nil && ip.IsUnspecified()
+	return host == "" || (err == nil && ip.IsUnspecified())
 }
