@@ -40,7 +40,8 @@ func main() {
 		Name: os.Args[1], Can: []string{"blocks"}, Do: attempt, OnError: func(err error) { log.Print(err) },
 	})
 	interrupted := ctx.Err() != nil
-	if stop(); !interrupted {
+	stop()
+	if !interrupted {
 		log.Fatal(err)
 	}
 }
