@@ -260,9 +260,11 @@ func (c *Client) retry(ctx context.Context, try func() (reached int64, err error
 			return err
 		}
 		if reached > best {
-			best, failed = reached, 0
+			best = reached
+			failed = 0
 		}
-		if failed++; failed > c.Retries {
+		failed++
+		if failed > c.Retries {
 			return err
 		}
 		pause := backoff.Delay(time.Second, maxBackoff, failed-1)
