@@ -85,7 +85,8 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	}
 	for _, m := range sources {
 		if t, err := chainRangeOf(ctx, s.http, m.NodeHTTP()); err == nil && t.Head > end.Head && t.First <= from {
-			best, end = m, t
+			best = m
+			end = t
 		}
 	}
 	if best == nil {

@@ -33,7 +33,7 @@ func (s *Sandbox) roundTime() time.Duration {
 func (d *drill) randomEventTime(now time.Time, planned bool) time.Time {
 	var slots []uint64
 	for s := slotAt(now) + 2; s < slotAt(now)+2+d.roundSlots(); s++ {
-		eligible := planned || !d.isOurSlot(s) && !d.isOurSlot(s+windowMargin)
+		eligible := planned || (!d.isOurSlot(s) && !d.isOurSlot(s+windowMargin))
 		if d.inWindow || !d.hasGaps() {
 			eligible = d.isOurSlot(s)
 		}

@@ -52,7 +52,8 @@ func (s *batch) call(contract, action, by tx.Name, arguments func(*tx.Packer)) *
 }
 
 func (s *batch) add(err error, actions ...tx.Action) *batch {
-	s.actions, s.err = append(s.actions, actions...), errors.Join(s.err, err)
+	s.actions = append(s.actions, actions...)
+	s.err = errors.Join(s.err, err)
 	return s
 }
 

@@ -33,13 +33,15 @@ type traffic struct {
 
 // openTraffic starts the traffic unless it is running.
 func (s *Sandbox) openTraffic() {
-	if s.simulated() || s.traffic != nil && !s.traffic.stopped {
+	if s.simulated() || (s.traffic != nil && !s.traffic.stopped) {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	every, lifetime := trafficInterval, trafficExpiry
+	every := trafficInterval
+	lifetime := trafficExpiry
 	if s.opts.FullBlocks {
-		every, lifetime = fullBlockTxInterval, fullBlockTxExpiry
+		every = fullBlockTxInterval
+		lifetime = fullBlockTxExpiry
 	}
 	t := &traffic{stop: cancel}
 	s.traffic = t

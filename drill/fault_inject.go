@@ -124,8 +124,8 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	var all error
 	var stillFrozen []int
 	for _, pid := range m.frozen {
-		manager := m.process != nil && pid == m.PID() || s.belongsToKeepalived(pid)
-		if manager && what&Manager == 0 || !manager && what&Node == 0 {
+		manager := (m.process != nil && pid == m.PID()) || s.belongsToKeepalived(pid)
+		if (manager && what&Manager == 0) || (!manager && what&Node == 0) {
 			stillFrozen = append(stillFrozen, pid)
 			continue
 		}

@@ -16,7 +16,10 @@ const (
 func needProxies(o *Options) { o.Wire = true }
 
 // needOthersNode enables the proxies and adds a node outside the cluster.
-func needOthersNode(o *Options) { o.Wire, o.needsOthers = true, true }
+func needOthersNode(o *Options) {
+	o.Wire = true
+	o.needsOthers = true
+}
 
 var (
 	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needProxies,
@@ -38,7 +41,8 @@ var (
 )
 
 func randomOneWayPartition(r *rand.Rand) injectedFault {
-	out, detail := r.IntN(2) == 0, "nothing gets in"
+	out := r.IntN(2) == 0
+	detail := "nothing gets in"
 	if out {
 		detail = "nothing gets out"
 	}

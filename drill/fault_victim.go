@@ -19,7 +19,7 @@ func (d *drill) waitForRoles(ctx context.Context) (v View, err error) {
 	defer cancel()
 	err = Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		v, err = d.currentView(ctx)
-		if err == nil && (v.Holder == "" || v.Leader == "" && d.system == (roundtableSystem{})) {
+		if err == nil && (v.Holder == "" || (v.Leader == "" && d.system == (roundtableSystem{}))) {
 			return errors.New("drill: the holder or the leader is not known")
 		}
 		return err

@@ -120,7 +120,8 @@ func (m *Member) stallFile() string { return filepath.Join(m.Home, "stall") }
 func (s *Sandbox) setHosts() error {
 	members := s.endpoints()
 	for _, m := range members {
-		m.host, m.proxyHost = "127.0.0.1", "127.0.0.1"
+		m.host = "127.0.0.1"
+		m.proxyHost = "127.0.0.1"
 	}
 	if !s.opts.Wire {
 		return nil
@@ -138,7 +139,8 @@ func (s *Sandbox) setHosts() error {
 	for range 100 {
 		net := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
 		for i, m := range members {
-			m.host, m.proxyHost = net+strconv.Itoa(hostBase+i), net+strconv.Itoa(proxyBase+i)
+			m.host = net + strconv.Itoa(hostBase+i)
+			m.proxyHost = net + strconv.Itoa(proxyBase+i)
 		}
 		if addressesFree(members) {
 			return nil

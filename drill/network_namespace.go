@@ -105,7 +105,9 @@ func (n *namespace) path() string {
 func (n *namespace) runTool(script, name string, args ...string) error {
 	var out bytes.Buffer
 	cmd := exec.Command(name, args...) //nolint:noctx // it takes milliseconds, and must not stop halfway
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(script), &out, &out
+	cmd.Stdin = strings.NewReader(script)
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	p, err := child.Start(cmd, child.Options{Around: n.run})
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)

@@ -106,7 +106,7 @@ func (w *proxyNetwork) delayNode(m *Member, delay time.Duration) {
 func (w *proxyNetwork) isCut(l link) (bool, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.cuts[link{l.from, l.to, false}] || l.p2p && w.cuts[link{l.from, l.to, true}], w.changed
+	return w.cuts[link{l.from, l.to, false}] || (l.p2p && w.cuts[link{l.from, l.to, true}]), w.changed
 }
 
 // arrivalTime returns when data that is sent now arrives, and whether it is lost.

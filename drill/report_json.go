@@ -58,7 +58,8 @@ func ReadJSON(r io.Reader) ([]Report, error) {
 		if s.Scenario == "" || s.Runs == 0 {
 			return nil, errors.New("drill: report: no scenario or no runs: was the file written by --json?")
 		}
-		s.stalls, s.eventLimits = s.Stalls, s.EventLimits
+		s.stalls = s.Stalls
+		s.eventLimits = s.EventLimits
 		reports[i] = s.Report
 	}
 	return reports, nil

@@ -51,7 +51,8 @@ func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.E
 			window = append(window, s)
 		}
 	}
-	doubled, ours := map[uint64]bool{}, map[string]bool{}
+	doubled := map[uint64]bool{}
+	ours := map[string]bool{}
 	for _, d := range Doubles(window) {
 		doubled[d.Slot] = true
 	}
@@ -91,7 +92,8 @@ func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.E
 	}
 	t.Chain = string(row)
 	for _, span := range epochs {
-		from, to := max(span.First, first), min(span.Last, last)
+		from := max(span.First, first)
+		to := min(span.Last, last)
 		if from <= to {
 			t.Leases = append(t.Leases, [4]int{slices.Index(t.Members, span.Holder), int(span.Epoch), int(from - first), int(to - first)})
 		}

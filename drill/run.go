@@ -135,7 +135,9 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	d.revived = 0
 	exposed := d.watchExposure(ctx)
 	e, err := s.act(d, ctx)
-	e.PreparedAt, e.Harmless, e.unsteady = prepared, s.keepsHolder, unsteady
+	e.PreparedAt = prepared
+	e.Harmless = s.keepsHolder
+	e.unsteady = unsteady
 	if err == nil {
 		err = d.settle(ctx)
 	}

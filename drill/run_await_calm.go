@@ -70,13 +70,15 @@ func (d *drill) awaitSteadyMoment(
 	began := time.Now()
 	var notSteady error
 	for range maxSteadyAttempts {
-		if notSteady = d.awaitSteady(ctx); notSteady != nil {
+		notSteady = d.awaitSteady(ctx)
+		if notSteady != nil {
 			break
 		}
 		if err := awaitMoment(ctx); err != nil {
 			return false, err
 		}
-		if notSteady = d.checkSteadyNow(ctx); notSteady == nil {
+		notSteady = d.checkSteadyNow(ctx)
+		if notSteady == nil {
 			return false, nil
 		}
 	}
@@ -98,7 +100,7 @@ func (d *drill) awaitSteady(ctx context.Context) error {
 		waited := excuse.Period{From: began, To: time.Now()}
 		length := waited.To.Sub(began)
 		if notSteady == nil || length >= steadyTimeout ||
-			length >= overloadedTimeout && overloaded(d.stalls(), waited) {
+			(length >= overloadedTimeout && overloaded(d.stalls(), waited)) {
 			return notSteady
 		}
 		if err := clock.Sleep(ctx, settlePollInterval); err != nil {
@@ -133,7 +135,8 @@ func (d *drill) recordLease(ctx context.Context, e *Event) string {
 	if err != nil {
 		return ""
 	}
-	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (roundtableSystem{}), v.reserve.Ms
+	e.HolderLed = v.Leader == v.Holder && d.system == (roundtableSystem{})
+	e.ReserveMs = v.reserve.Ms
 	return v.Holder
 }
 

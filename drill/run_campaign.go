@@ -34,7 +34,8 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 	defer c.machine.Close()
-	reports, errs := make([]Report, c.Parallel), make([]error, c.Parallel)
+	reports := make([]Report, c.Parallel)
+	errs := make([]error, c.Parallel)
 	var wg sync.WaitGroup
 	for worker := range c.Parallel {
 		var runs []int
@@ -63,7 +64,8 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	if c.Only > 0 {
 		planned = 1
 	}
-	if r.Runs = len(r.Events); r.Runs < planned {
+	r.Runs = len(r.Events)
+	if r.Runs < planned {
 		r.Failures = append(r.Failures, fmt.Sprintf("aborted after %d of %d runs: %v", r.Runs, planned, err))
 	}
 	return r, err
@@ -217,7 +219,8 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 	for _, run := range runs {
 		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run)))
 		e, failed := d.runOnce(ctx, c.scenario)
-		if canceled = ctx.Err(); canceled != nil {
+		canceled = ctx.Err()
+		if canceled != nil {
 			break // the completed runs are still checked
 		}
 		done++

@@ -23,7 +23,8 @@ func (t cpuTimes) usedSince() (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	busy, idle := now.Busy-t.Busy, now.Idle-t.Idle
+	busy := now.Busy - t.Busy
+	idle := now.Idle - t.Idle
 	if busy+idle <= 0 {
 		return 0, errors.New("drill: /proc/stat has not advanced")
 	}

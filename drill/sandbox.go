@@ -189,7 +189,7 @@ func (s *Sandbox) chooseChain() error {
 			return fmt.Errorf("drill: %w", err)
 		}
 	}
-	s.opts.Savanna = s.opts.Savanna || s.opts.needsOthers && !leap
+	s.opts.Savanna = s.opts.Savanna || (s.opts.needsOthers && !leap)
 	if s.simulated() {
 		return nil
 	}
@@ -396,7 +396,8 @@ func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 	for _, m := range s.Members {
 		o, failed := s.overviewOf(ctx, m)
 		if failed == nil && (err != nil || o.Index > best.Index) {
-			best, err = o, nil
+			best = o
+			err = nil
 		}
 	}
 	return best, err

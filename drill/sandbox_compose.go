@@ -64,7 +64,8 @@ func commandOutput(ctx context.Context, env []string, name string, args ...strin
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if err := child.Run(cmd, child.Options{}); err != nil { // a ^C reaches only the drill, which then cleans up
 		return "", fmt.Errorf("drill: %s %s: %w: %s", name, strings.Join(args, " "), err, strings.TrimSpace(errs.String()))
 	}

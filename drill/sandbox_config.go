@@ -27,7 +27,8 @@ func (roundtableSystem) writeConfig(s *Sandbox, m *Member, keyFile string) error
 	} else if err := manager.PermitFounding(m.Home); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	role, sections := "witness = true\n", raftSection
+	role := "witness = true\n"
+	sections := raftSection
 	if !m.witness {
 		var err error
 		if role, sections, err = s.nodeSections(m, keyFile); err != nil {
@@ -73,7 +74,8 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 	if m.isReader() {
 		role, own = "reader = true\n", fmt.Sprintf("[reader]\nlisten = %q\n", m.Firehose())
 	}
-	template, activation := "", ""
+	template := ""
+	activation := ""
 	if m.finalizer.Public != "" {
 		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationPermission,
 			s.activationFile())

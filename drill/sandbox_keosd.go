@@ -45,8 +45,10 @@ func (k *keySigner) open() error {
 	if err != nil {
 		return fmt.Errorf("drill: signer: %w", err)
 	}
-	server, served := &http.Server{Handler: k.handler(), ReadHeaderTimeout: 10 * time.Second}, make(chan struct{})
-	k.server, k.served = server, served
+	server := &http.Server{Handler: k.handler(), ReadHeaderTimeout: 10 * time.Second}
+	served := make(chan struct{})
+	k.server = server
+	k.served = served
 	go func() {
 		defer close(served)
 		_ = server.Serve(accept.Retrying(l, nil)) // runs until k.close
@@ -57,7 +59,8 @@ func (k *keySigner) open() error {
 // close stops the server and closes its connections. New ones are refused.
 func (k *keySigner) close() {
 	k.mu.Lock()
-	server, served := k.server, k.served
+	server := k.server
+	served := k.served
 	k.server = nil
 	k.mu.Unlock()
 	if server != nil {
@@ -69,7 +72,8 @@ func (k *keySigner) close() {
 func (k *keySigner) set(delay time.Duration, hangs bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.delay, k.hangs = delay, hangs
+	k.delay = delay
+	k.hangs = hangs
 	close(k.changed)
 	k.changed = make(chan struct{})
 }
@@ -106,7 +110,9 @@ func (k *keySigner) handler() http.Handler {
 // applyFault applies the injected delay or hang. It returns false if the client has disconnected.
 func (k *keySigner) applyFault(ctx context.Context) bool {
 	k.mu.Lock()
-	delay, hangs, changed := k.delay, k.hangs, k.changed
+	delay := k.delay
+	hangs := k.hangs
+	changed := k.changed
 	k.mu.Unlock()
 	for hangs {
 		select {
@@ -115,7 +121,8 @@ func (k *keySigner) applyFault(ctx context.Context) bool {
 		case <-changed:
 		}
 		k.mu.Lock()
-		hangs, changed = k.hangs, k.changed
+		hangs = k.hangs
+		changed = k.changed
 		k.mu.Unlock()
 	}
 	return clock.Sleep(ctx, delay) == nil

@@ -168,7 +168,8 @@ func (s *Sandbox) Revive() (int, error) {
 	n := 0
 	for _, m := range s.Managers() {
 		m.recordRestarts()
-		n, m.replaced = n+m.replaced, 0
+		n += m.replaced
+		m.replaced = 0
 		if m.process == nil || m.process.running() || m.process.stopRequested {
 			continue
 		}
@@ -209,7 +210,7 @@ func (s *Sandbox) takeCrashes() (list []string) {
 }
 
 // Running reports whether the manager's process is running.
-func (m *Member) Running() bool { return m.remote || m.process != nil && m.process.running() }
+func (m *Member) Running() bool { return m.remote || (m.process != nil && m.process.running()) }
 
 // PID is the process id of the most recently started manager, or 0 if it has never started.
 func (m *Member) PID() int {

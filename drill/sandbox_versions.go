@@ -31,13 +31,16 @@ func (s *Sandbox) setUpVersions(ctx context.Context) error {
 		return err
 	}
 	first := version{tag: reported, reported: reported}
-	next, binary, script := version{}, s.opts.NodeosNext, ""
+	next := version{}
+	binary := s.opts.NodeosNext
+	script := ""
 	switch {
 	case binary != "":
 		if next.reported, err = versionOf(ctx, binary); err != nil {
 			return err
 		}
-		if next.tag = next.reported; next.tag == first.tag {
+		next.tag = next.reported
+		if next.tag == first.tag {
 			next.tag += "+next" // build metadata, which the binary need not report
 		}
 	case s.simulated():

@@ -273,7 +273,8 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // also request a handoff, which may be refused or lost
-		via, to := d.anyMember(), d.otherMember(v.Holder).ID
+		via := d.anyMember()
+		to := d.otherMember(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {
@@ -285,7 +286,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 			return Event{What: "mix"}, err
 		}
 	}
-	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.standInOnly && !d.simulated() || f.sandboxOnly && d.opts.Secure })
+	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return (f.standInOnly && !d.simulated()) || (f.sandboxOnly && d.opts.Secure) })
 	first := list[d.rand.IntN(len(list))]
 	if d.rand.IntN(3) > 0 {
 		return d.inject(ctx, first, target)
@@ -300,7 +301,8 @@ func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 	if m == n && f.name == g.name {
 		return d.inject(ctx, f, m)
 	}
-	at, slot := time.Now(), slotAt(time.Now())
+	at := time.Now()
+	slot := slotAt(time.Now())
 	d.faultDuration = overlap
 	if err := injected.inject(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
 		return Event{What: g.name, At: at, FirstSlot: slot}, err
@@ -311,7 +313,9 @@ func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 		e, err = d.inject(ctx, f, m)
 	}
 	e.What = fmt.Sprintf("%s of %s, then %s", injected.describe(g.name), n.ID, e.What)
-	e.At, e.FirstSlot, e.HealedAt = at, slot, time.Now()
+	e.At = at
+	e.FirstSlot = slot
+	e.HealedAt = time.Now()
 	e.noMajority = m != n && f.blocksRaftVote() && g.blocksRaftVote() && len(d.voters()) < 5
 	return e, errors.Join(err, injected.undo(d, context.WithoutCancel(ctx), n))
 }

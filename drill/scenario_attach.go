@@ -23,7 +23,9 @@ const attachTimeout = 3 * time.Minute
 
 // withOutside sets up the "attach" scenario: two members, and an operator-run node that produces for our account.
 func withOutside(o *Options) {
-	o.Managers, o.Secure, o.Outside = 2, true, true
+	o.Managers = 2
+	o.Secure = true
+	o.Outside = true
 	o.Producers = max(o.Producers, 3)
 }
 
@@ -132,7 +134,8 @@ func (d *drill) runLogged(ctx context.Context, name, input string, args ...strin
 	}
 	defer log.Close()
 	c := d.roundtable(ctx, input, args...)
-	c.Stdout, c.Stderr = log, log
+	c.Stdout = log
+	c.Stderr = log
 	if err := c.Run(); err != nil {
 		output, _ := os.ReadFile(file)
 		lines := strings.Split(strings.TrimSpace(string(output)), "\n")

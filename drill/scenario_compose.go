@@ -264,7 +264,8 @@ func (d *composeDrill) changeAddresses(ctx context.Context) (Event, error) {
 		if err != nil {
 			return e, err
 		}
-		if d.printf("  %s is now at %s (was %s)", m.ID, now, before[m.ID]); now == before[m.ID] {
+		d.printf("  %s is now at %s (was %s)", m.ID, now, before[m.ID])
+		if now == before[m.ID] {
 			return e, fmt.Errorf("drill: %s has the same address as before, so the move was not tested", m.ID)
 		}
 	}

@@ -37,7 +37,10 @@ const (
 )
 
 // needOtherProducers adds other producers behind the network proxies.
-func needOtherProducers(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
+func needOtherProducers(o *Options) {
+	o.Wire = true
+	o.Producers = max(o.Producers, 3)
+}
 
 // degrade injects a fault, waits for its effect, and removes the fault.
 func (d *drill) degrade(ctx context.Context, what string, set func(on bool) error, wait func() error) (Event, error) {
@@ -49,7 +52,8 @@ func (d *drill) degrade(ctx context.Context, what string, set func(on bool) erro
 		return e, err
 	}
 	err = wait()
-	e.HealedAt, e.Took = time.Now(), time.Since(e.At)
+	e.HealedAt = time.Now()
+	e.Took = time.Since(e.At)
 	return e, errors.Join(err, set(false))
 }
 

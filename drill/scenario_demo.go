@@ -62,7 +62,8 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 		if err != nil {
 			return err
 		}
-		if e.To = v.Holder; e.To == "" || e.To == m.ID || v.Heads[e.To] <= e.FirstSlot+2 {
+		e.To = v.Holder
+		if e.To == "" || e.To == m.ID || v.Heads[e.To] <= e.FirstSlot+2 {
 			return errors.New("no member has taken over")
 		}
 		return nil

@@ -29,7 +29,8 @@ func managerOf(pid int) int {
 
 // childProcessesOf returns the children of a member's keeper and manager, apart from the manager itself.
 func childProcessesOf(m *Member) ([]int, error) {
-	top, manager := m.process.child.PID(), m.PID()
+	top := m.process.child.PID()
+	manager := m.PID()
 	list, err := children(top)
 	if err != nil || manager == top {
 		return list, err
@@ -116,14 +117,16 @@ func (d *drill) runKeepingNodes(ctx context.Context, what string, do func(contex
 		return Event{What: what}, err
 	}
 	e := Event{What: what}
-	e.From, e.At = d.recordLease(ctx, &e), time.Now()
+	e.From = d.recordLease(ctx, &e)
+	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	if err := do(ctx); err != nil {
 		return e, err
 	}
-	e.Took, e.HealedAt = time.Since(e.At), time.Now()
+	e.Took = time.Since(e.At)
+	e.HealedAt = time.Now()
 	after, err := d.pids()
 	for i := range after {
 		if after[i].node != before[i].node {

@@ -99,7 +99,8 @@ func (d *drill) operation(
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit+d.extraTimeout())
 	defer cancel()
-	e.From, e.At = v.Holder, time.Now()
+	e.From = v.Holder
+	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
 	if err := do(ctx, v, &e); err != nil {
 		return e, err

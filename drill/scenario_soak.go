@@ -103,7 +103,8 @@ type soakCluster struct {
 }
 
 func (c *soakCluster) start(ctx context.Context, o Options) (err error) {
-	o.Dir, o.FixedLease = unusedPath(filepath.Join(o.Dir, "soak-"+c.lease)), c.lease == "fixed"
+	o.Dir = unusedPath(filepath.Join(o.Dir, "soak-"+c.lease))
+	o.FixedLease = c.lease == "fixed"
 	if c.Sandbox, err = NewSandbox(o); err != nil {
 		return err
 	}

@@ -117,7 +117,8 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 	e := Event{What: what}
 	v, err := d.currentView(ctx)
-	e.From, e.At = v.Holder, time.Now()
+	e.From = v.Holder
+	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
 	return e, err
 }

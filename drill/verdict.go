@@ -109,7 +109,8 @@ func (r Report) overruns() (list []overrun) {
 	}
 	coveredInEvents := 0
 	for i, e := range r.Events {
-		covered, unsteady := r.stalls.covered(e.MissedSlots), slices.Contains(r.stalls.RestlessRuns, e.Run)
+		covered := r.stalls.covered(e.MissedSlots)
+		unsteady := slices.Contains(r.stalls.RestlessRuns, e.Run)
 		coveredInEvents += covered
 		const format = "%s missed %d slots, more than %d"
 		switch {

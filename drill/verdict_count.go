@@ -12,7 +12,10 @@ import (
 //
 // A slot belongs to the last event that started at or before it. An event with no LastSlot lasts until the next event.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
-	r.Missed.Total, r.Elsewhere, r.Lost, r.Doubled = len(missed), 0, len(lost), len(r.Doubles)
+	r.Missed.Total = len(missed)
+	r.Elsewhere = 0
+	r.Lost = len(lost)
+	r.Doubled = len(r.Doubles)
 	r.MissedSlots = missed
 	for _, slot := range missed {
 		if e := eventAt(r.Events, slot); e != nil {
@@ -77,7 +80,8 @@ func (r *Report) summarize() {
 			first = append(first, e.FirstBlockMs)
 		}
 	}
-	total, ms := r.Missed.Total, distributionOf(first)
+	total := r.Missed.Total
+	ms := distributionOf(first)
 	r.Missed = distributionOf(missed)
 	r.Missed.Total = total
 	r.FirstBlockMs = Spread{ms.P50, ms.P99, ms.Max}

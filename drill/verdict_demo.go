@@ -14,7 +14,8 @@ import (
 // addEvent adds an event of the demo or the Compose drill, with its missed-slot limit.
 func (r *Report) addEvent(e Event, limit int) {
 	e.Run = len(r.Events) + 1
-	r.Events, r.eventLimits = append(r.Events, e), append(r.eventLimits, limit)
+	r.Events = append(r.Events, e)
+	r.eventLimits = append(r.eventLimits, limit)
 }
 
 // conclude prints the result of the demo or the Compose drill, in which each event has its own limit and no other slot

@@ -62,7 +62,8 @@ func readProducedFile(node, name string) ([]Signature, error) {
 			broken = fmt.Errorf("%s, line %d: %w", name, n, err)
 			continue
 		}
-		s.Node, s.SignedAt = node, at
+		s.Node = node
+		s.SignedAt = at
 		list = append(list, s)
 	}
 	return list, lines.Err()

@@ -64,7 +64,8 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 		r.Failures = append(r.Failures, fmt.Sprintf("%d ledger lines belong to no member's node", n))
 	}
 	r.Doubles = Doubles(ledger)
-	if r.Doubled = len(r.Doubles); chainErr != nil {
+	r.Doubled = len(r.Doubles)
+	if chainErr != nil {
 		return chainErr
 	}
 	checker.Identify(ledger, e.chain)
@@ -95,7 +96,7 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 		r.checkEpochs(replayed, ledger, members, e.shutdownAt)
 		if d.hasGaps() {
 			planned := slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool {
-				return s.At.After(e.shutdownAt) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
+				return s.At.After(e.shutdownAt) || (d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil)
 			})
 			r.Failures = append(r.Failures, d.handoffsInWindow(planned)...)
 		}

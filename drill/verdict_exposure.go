@@ -33,7 +33,8 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 		return func() *exposure { return nil }
 	}
 	ctx, stop := context.WithCancel(ctx)
-	members, e := slices.Clone(s.Members), new(exposure)
+	members := slices.Clone(s.Members)
+	e := new(exposure)
 	var states []stateFile
 	for _, m := range members {
 		states = append(states, stateFileOf(m))
@@ -99,12 +100,14 @@ func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 		}
 		var newest uint32
 		for _, v := range f.Votes {
-			if newest = max(newest, v.BlockNum); v.Description == s.Producer {
+			newest = max(newest, v.BlockNum)
+			if v.Description == s.Producer {
 				own = max(own, v.BlockNum)
 			}
 		}
 		if count == nil && newest > 0 {
-			count, counted = new(int), newest
+			count = new(int)
+			counted = newest
 		}
 		if from := max(own, counted); newest > from+1 {
 			*count += int(newest - 1 - from)
@@ -116,13 +119,17 @@ func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 
 func (r Report) writeExposure(w io.Writer) {
 	var sum exposure
-	measured, voted, missed := 0, 0, 0
+	measured := 0
+	voted := 0
+	missed := 0
 	for _, e := range r.Events {
 		if x := e.Exposure; x != nil {
 			measured++
-			sum.NoStandbyMs, sum.StatesRebuilt = sum.NoStandbyMs+x.NoStandbyMs, sum.StatesRebuilt+x.StatesRebuilt
+			sum.NoStandbyMs += x.NoStandbyMs
+			sum.StatesRebuilt += x.StatesRebuilt
 			if x.VotesMissed != nil {
-				voted, missed = voted+1, missed+*x.VotesMissed
+				voted++
+				missed += *x.VotesMissed
 			}
 		}
 	}

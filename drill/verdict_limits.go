@@ -46,5 +46,5 @@ func (l *limits) assumesSteadyState(o Options) bool {
 // tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby uses the
 // longest reserve [L12], and with fewer than three voters it remains the leader [L14].
 func (o Options) tooFewForFastFailover() bool {
-	return o.Managers == 1 || o.Managers == 2 && o.Witnesses == 0
+	return o.Managers == 1 || (o.Managers == 2 && o.Witnesses == 0)
 }
