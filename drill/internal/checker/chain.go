@@ -128,7 +128,8 @@ func Forks(chains [][]ChainBlock) []Fork {
 	for a := range chains {
 		for b := a + 1; b < len(chains); b++ {
 			if f, ok := firstDifference(chains[a], chains[b]); ok {
-				f.A, f.B = a, b
+				f.A = a
+				f.B = b
 				forks = append(forks, f)
 			}
 		}

@@ -29,7 +29,7 @@ func Overlapping(epochs []Epoch) (pairs [][2]int) {
 // ignored. Slots before the first epoch count only if the list of epochs is complete.
 func WithoutLease(ledger []Signature, members []string, epochs []Epoch, complete bool) (list []Signature) {
 	for _, s := range ledger {
-		if !slices.Contains(members, s.Node) || !complete && (len(epochs) == 0 || s.Slot < epochs[0].First) {
+		if !slices.Contains(members, s.Node) || (!complete && (len(epochs) == 0 || s.Slot < epochs[0].First)) {
 			continue
 		}
 		covers := func(e Epoch) bool { return e.Holder == s.Node && e.First <= s.Slot && s.Slot <= e.Last }
