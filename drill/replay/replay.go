@@ -239,7 +239,8 @@ func trackEpochs(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 		if old.Last > before.Lease.Last {
 			list[n-1].Extensions++
 		}
-		list[n-1].Last, list[n-1].Released = uint64(old.Last), old.Released
+		list[n-1].Last = uint64(old.Last)
+		list[n-1].Released = old.Released
 	}
 	if after.Lease.Epoch != before.Lease.Epoch {
 		s := epochOf(after.Lease)
