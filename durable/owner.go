@@ -37,7 +37,9 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 	if err != nil {
 		return err
 	}
-	at, rest, links := "/", strings.Split(path, "/"), 0
+	at := "/"
+	rest := strings.Split(path, "/")
+	links := 0
 	for {
 		info, err := os.Lstat(at)
 		switch {
@@ -54,11 +56,13 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 			if err != nil {
 				return err
 			}
-			if links++; links > maxLinks {
+			links++
+			if links > maxLinks {
 				return &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
 			}
 			rest = append(strings.Split(to, "/"), rest...)
-			if at = filepath.Dir(at); filepath.IsAbs(to) {
+			at = filepath.Dir(at)
+			if filepath.IsAbs(to) {
 				at = "/"
 			}
 			continue
@@ -66,7 +70,9 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 		if len(rest) == 0 {
 			return nil
 		}
-		at, rest = filepath.Join(at, rest[0]), rest[1:] // safe for "..", because at contains no symlinks
+		// safe for "..", because at contains no symlinks
+		at = filepath.Join(at, rest[0])
+		rest = rest[1:]
 	}
 }
 
@@ -78,7 +84,8 @@ func requireRootOnly(path string, info fs.FileInfo) error {
 		name := strconv.FormatUint(uint64(s.Uid), 10)
 		fix := "run it as the user with that UID"
 		if u, err := user.LookupId(name); err == nil {
-			name, fix = u.Username, "run it as that user: runuser -u "+u.Username+" -- roundtable ..."
+			name = u.Username
+			fix = "run it as that user: runuser -u " + u.Username + " -- roundtable ..."
 		}
 		return hint.With(fmt.Errorf("%w: %s belongs to %s", ErrForeign, path, name), fix)
 	case info.IsDir() && info.Mode().Perm()&worldWritable != 0 && info.Mode()&fs.ModeSticky == 0:
