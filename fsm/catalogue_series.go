@@ -54,7 +54,8 @@ func (s *State) recordRepositorySize(repository string, size int64) {
 	for _, kind := range []string{CopiesData, CopiesSnapshot} {
 		for i, r := range s.Series {
 			if r.Repository == repository && r.Copies == kind {
-				s.Series[i].Retained, size = max(size, 0), 0
+				s.Series[i].Retained = max(size, 0)
+				size = 0
 			}
 		}
 	}

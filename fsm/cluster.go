@@ -36,7 +36,12 @@ type Cluster struct {
 
 // Version1 returns a copy with only the fields that SetCluster may change.
 func (c Cluster) Version1() Cluster {
-	c.Overlay, c.Overlaid, c.Proven, c.TakeOver, c.MaintenanceUntil, c.FixedLease = "", 0, nil, false, 0, false
+	c.Overlay = ""
+	c.Overlaid = 0
+	c.Proven = nil
+	c.TakeOver = false
+	c.MaintenanceUntil = 0
+	c.FixedLease = false
 	return c
 }
 
@@ -123,7 +128,8 @@ func (c PatchCluster) On(n Cluster) Cluster {
 		n.FixedLease = *c.FixedLease
 	}
 	if c.Maintenance != nil {
-		n.Maintenance, n.MaintenanceUntil = *c.Maintenance, c.Until
+		n.Maintenance = *c.Maintenance
+		n.MaintenanceUntil = c.Until
 	}
 	if c.TakeOver != nil {
 		n.TakeOver = *c.TakeOver
@@ -133,7 +139,8 @@ func (c PatchCluster) On(n Cluster) Cluster {
 			proven := n.Overlay
 			n.Proven = &proven
 		}
-		if n.Overlay = *c.Overlay; n.Overlay == *n.Proven {
+		n.Overlay = *c.Overlay
+		if n.Overlay == *n.Proven {
 			n.Proven = nil
 		}
 	}
@@ -166,7 +173,10 @@ func (s *State) changeChain(e Entry, id string) error {
 		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
 	}
 	if old := s.Cluster.ChainID; old != "" && old != id {
-		s.Round, s.LastBlock, s.After, s.Final = Round{}, chain.Block{}, chain.Block{}, chain.Block{}
+		s.Round = Round{}
+		s.LastBlock = chain.Block{}
+		s.After = chain.Block{}
+		s.Final = chain.Block{}
 		s.addHistory(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
 	}
 	s.Cluster.ChainID = id
@@ -177,12 +187,17 @@ func (c SetCluster) apply(s *State, e Entry) error {
 	if c.hasPatchOnlyFields() {
 		return ErrConfig.with("overlay and take_over can only be changed with %s", PatchCluster{}.Kind())
 	}
-	n, old := c.Cluster, s.Cluster
-	n.Overlay, n.Overlaid, n.Proven, n.TakeOver = old.Overlay, old.Overlaid, old.Proven, old.TakeOver
+	n := c.Cluster
+	old := s.Cluster
+	n.Overlay = old.Overlay
+	n.Overlaid = old.Overlaid
+	n.Proven = old.Proven
+	n.TakeOver = old.TakeOver
 	if old.Name != "" {
 		n.FixedLease = old.FixedLease
 	}
-	if n.MaintenanceUntil = 0; n.Maintenance { // recording the chain id must not extend maintenance
+	n.MaintenanceUntil = 0
+	if n.Maintenance { // recording the chain id must not extend maintenance
 		n.MaintenanceUntil = old.MaintenanceUntil
 	}
 	return s.setCluster(e, n)
@@ -196,7 +211,7 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 		return ErrConfig.with("the lease has %d slots, but must have 1 to %d", n.Slots, MaxSlots)
 	case n.NoProducer && len(n.Producers) > 0, s.Cluster.Name != "" && n.NoProducer != s.Cluster.NoProducer:
 		return ErrConfig.with("whether a cluster produces is decided when it is founded").withHint("found another cluster")
-	case len(n.Producers) == 0 && !n.NoProducer || slices.Contains(n.Producers, ""):
+	case (len(n.Producers) == 0 && !n.NoProducer) || slices.Contains(n.Producers, ""):
 		return ErrConfig.with("at least one producer is required, and each needs a name")
 	case s.Cluster.ChainID != "" && n.ChainID != s.Cluster.ChainID:
 		return ErrConfig.with("the chain ID is %s and cannot be changed", s.Cluster.ChainID)

@@ -238,7 +238,8 @@ func (s *State) Apply(e Entry) (*State, Result) {
 		}
 		level := next.Level
 		next = *s
-		next.Index, next.Level = e.Index, level
+		next.Index = e.Index
+		next.Level = level
 	}
 	if n := len(next.Operations); n > 0 && next.Operations[n-1].ID == e.Index { // it may have evicted an older one
 		next.keepDecisions(s.Operations)

@@ -81,7 +81,8 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 		if o.Kind != KindUpgrade || o.Outcome == Running || o.Roll.Upgrade.Tag != tag || !slices.Contains(o.Roll.Done, member) {
 			continue
 		}
-		last, ok = o, true
+		last = o
+		ok = true
 		if before := o.Roll.Before[member].Runs.Tag; before != tag {
 			previous = before
 		}

@@ -93,7 +93,8 @@ func (s *State) Compatible(c Command) Command {
 		v.Details = Details{}
 		return v
 	case ReportOperation:
-		v.Cause, v.Summary = "", ""
+		v.Cause = ""
+		v.Summary = ""
 		return v
 	}
 	return c

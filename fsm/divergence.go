@@ -59,7 +59,8 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 	// An outage begins at one of our entries. Both histories share that entry if the lost history continued past it,
 	// and the entry predates our first event after the divergence (such as the start of a restored host).
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
-		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
+		lost.Since = max(lost.Since, outage.Since)
+		marked = c.Ended <= outage.Until
 	}
 	return lost, marked
 }

@@ -17,7 +17,9 @@ func (s *State) MayInterrupt(o Operation) bool {
 	return acceptsDowntime(o.Roll, o.Task) && s.OnlyNode() != ""
 }
 
-func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t != nil && t.Downtime }
+func acceptsDowntime(r *Roll, t *Task) bool {
+	return (r != nil && r.Downtime) || (t != nil && t.Downtime)
+}
 
 func (c PutPlan) minVersion() uint32 {
 	t := c.Plan.Task

@@ -15,5 +15,6 @@ func (s *State) advanceFinal(b chain.Block) {
 // rollBack clears Final and LastBlock, because the next holder's node lacks those blocks.
 func (s *State) rollBack(e Entry, holder string) {
 	s.addHistory(e, "chain.rolled_back", holder, "an operator gave up our final block %d %s", s.Final.Num, s.Final.ID)
-	s.Final, s.LastBlock = chain.Block{}, chain.Block{}
+	s.Final = chain.Block{}
+	s.LastBlock = chain.Block{}
 }

@@ -80,7 +80,8 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 		case KindUpgrade:
 			h.Tag = r.Upgrade.Tag
 		case KindRollout:
-			if h.Config = r.Configs[p.Member]; h.Refused == h.Config {
+			h.Config = r.Configs[p.Member]
+			if h.Refused == h.Config {
 				h.Refused = "" // an explicit request retries it
 			}
 		}
@@ -90,7 +91,8 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 
 // revertDesired resets a member's desired version and configuration to their values before the operation.
 func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
-	h, before := s.Homes[member], r.Before[member]
+	h := s.Homes[member]
+	before := r.Before[member]
 	if h.Trial.Operation == id {
 		h.Trial = before.Trial
 	}
@@ -116,14 +118,15 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 // upgrade, all stay on the new version. A member that finished is reverted if it crashed later; in a rollout, one crash
 // reverts all members.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
-	r, failed := o.Roll, false
+	r := o.Roll
+	failed := false
 	if o.Kind == KindRestart {
 		return
 	}
 	for _, id := range o.touchedMembers() {
 		_, crashed := r.Crashed[id]
-		reverted := crashed || o.Kind == KindRollout && len(r.Crashed) > 0
-		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) && !reverted {
+		reverted := crashed || (o.Kind == KindRollout && len(r.Crashed) > 0)
+		if !slices.Contains(r.Members, id) || (slices.Contains(r.Done, id) && !reverted) {
 			continue
 		}
 		failed = !r.OnEvidence || s.evaluateConfig(o, id) || failed
@@ -145,7 +148,9 @@ func (s *State) cleanUpHomes(e Entry, o Operation) {
 // discardOverlay restores the previous overlay, because a rollout has failed with the current one.
 func (s *State) discardOverlay(e Entry, o Operation) {
 	c := &s.Cluster
-	c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
+	c.Overlay = *c.Proven
+	c.Proven = nil
+	c.Overlaid = e.Index
 	s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
 	if s.useVersion(decisionsSince) {
 		o.Roll = new(*o.Roll)
@@ -179,7 +184,8 @@ func (s *State) forgetMember(e Entry, id string) {
 		switch at := slices.IndexFunc(last.Parts, func(p Part) bool { return p.Member == id && p.Ended == 0 }); {
 		case at < 0:
 		case stepStopsNodes(last.Name) || o.Task != nil:
-			last.Parts[at].Ended, last.Parts[at].Fault = max(e.At, 1), "it is no member any more"
+			last.Parts[at].Ended = max(e.At, 1)
+			last.Parts[at].Fault = "it is no member any more"
 		default:
 			last.Parts = slices.Delete(last.Parts, at, at+1)
 		}

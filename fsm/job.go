@@ -201,7 +201,8 @@ func (c PutJob) check(s *State, e Entry) error {
 func (j *Job) setDue(when JobSchedule, due int64) error {
 	switch {
 	case when.AtBlock != 0:
-		if j.Due = int64(when.AtBlock); j.Due == j.Fired {
+		j.Due = int64(when.AtBlock)
+		if j.Due == j.Fired {
 			j.Due = 0
 		}
 	case !when.Periodic():
@@ -217,7 +218,8 @@ func (j *Job) setDue(when JobSchedule, due int64) error {
 // checkJobLimits checks the limits that all jobs share, as if spec replaced the job with the same name.
 func (s *State) checkJobLimits(spec JobSpec) error {
 	jobs := withKey(s.Jobs, spec.ID, Job{Spec: spec})
-	size, rate := 0, int64(0)
+	size := 0
+	rate := int64(0)
 	for id, j := range jobs {
 		followed := followedJobs(jobs, id) // a follower fires as often as the job that starts its chain
 		size, rate = size+encodedSize(j.Spec), rate+jobs[followed[len(followed)-1]].Spec.hourlyFirings()

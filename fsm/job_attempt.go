@@ -203,11 +203,13 @@ func (c ReportAttempt) apply(s *State, e Entry) error {
 		return err
 	}
 	a := *p.Attempt
-	if c.Cursor > p.Cursor || c.Progress > a.Progress || len(c.Items) > 0 || c.State != "" && c.State != j.State {
+	if c.Cursor > p.Cursor || c.Progress > a.Progress || len(c.Items) > 0 || (c.State != "" && c.State != j.State) {
 		a.Advanced = e.At
 	}
-	a.Order, a.Progress = c.Order, max(a.Progress, c.Progress)
-	p.Attempt, p.Cursor = &a, max(p.Cursor, c.Cursor)
+	a.Order = c.Order
+	a.Progress = max(a.Progress, c.Progress)
+	p.Attempt = &a
+	p.Cursor = max(p.Cursor, c.Cursor)
 	if kind := j.Firing.Trigger.Kind; c.State != "" && kind != TriggerRedo && kind != TriggerRemoval {
 		j.State = c.State
 	}
@@ -274,7 +276,9 @@ func (c AbandonAttempt) apply(s *State, e Entry) error {
 func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	f := j.Firing
 	interrupted := p.Attempt.ID <= f.Marked
-	j.Runner, p.Attempt, p.Ended = p.Attempt.On.Name(), nil, e.At
+	j.Runner = p.Attempt.On.Name()
+	p.Attempt = nil
+	p.Ended = e.At
 	if !f.Failed && (last.Text != "" || p.Failures+p.Laters > 0) { // a retry that succeeds clears the error
 		f.Text = jobText(last.Text, maxJobText)
 	}
@@ -287,7 +291,8 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	case EndInDoubt:
 		s.markInDoubt(j, e, last.Text)
 	case EndLater:
-		if p.Laters++; last.Works {
+		p.Laters++
+		if last.Works {
 			p.Failures, p.FailedOn, j.Failures = 0, "", 0
 			s.recordJobHealth(j, e, "")
 		}
@@ -295,9 +300,11 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		if interrupted { // not counted as a retry, so another attempt can search the chain for proof
 			break
 		}
-		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner
+		p.Failures++
+		p.Laters = 0
+		p.FailedOn = j.Runner
 		// An action whose outcome is unknown has not failed yet [J4]. Items have their own retries.
-		f.Failed = f.Failed || p.Failures > j.Spec.Retries && !j.Unsettled() || f.Trigger.Kind == TriggerRemoval
+		f.Failed = f.Failed || (p.Failures > j.Spec.Retries && !j.Unsettled()) || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
 	for i, next := range f.Pieces { // record when a piece became available, for scheduling workers

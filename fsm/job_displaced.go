@@ -21,5 +21,6 @@ func (s *State) recordDisplaced(j *Job, now int64, first Trigger, count uint64) 
 		list[0].Count += list[1].Count
 		list = slices.Delete(list, 1, 2)
 	}
-	j.Displaced, j.DroppedAt = list, now
+	j.Displaced = list
+	j.DroppedAt = now
 }

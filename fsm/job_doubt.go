@@ -22,7 +22,7 @@ const (
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
 // Unsettled reports whether the outcome of the job's firing (current run) is unknown. Such a firing does not fail.
-func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
+func (j Job) Unsettled() bool { return j.InDoubt() || (j.Firing != nil && j.Firing.Tx != nil) }
 
 // DoubtExpires reports whether the job's firing is in doubt but may be skipped once it is late. That is the case if it
 // has no transaction and the schedule will fire again.
@@ -34,8 +34,8 @@ func (j Job) DoubtExpires() bool {
 // MayHaveFired reports whether the job may have fired in the lost part of the log.
 func (j Job) MayHaveFired() bool {
 	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
-	return j.Firing != nil && mayRepeat(j.Firing.Trigger) || slices.ContainsFunc(j.Queue, mayRepeat) ||
-		j.Unproven || !j.Disabled && j.dueInLostLog()
+	return (j.Firing != nil && mayRepeat(j.Firing.Trigger)) || slices.ContainsFunc(j.Queue, mayRepeat) ||
+		j.Unproven || (!j.Disabled && j.dueInLostLog())
 }
 
 // dueInLostLog reports whether the next scheduled firing may have been due in the lost part of the log.
@@ -61,7 +61,8 @@ func (c FireJob) MayRepeat(j Job) bool {
 
 // markInDoubt makes a firing wait for the operator.
 func (s *State) markInDoubt(j *Job, e Entry, reason string) {
-	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = jobText(reason, maxJobText), true
+	j.Firing.Doubt = jobText(reason, maxJobText)
+	j.Firing.Trigger.MayRepeat = true
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
@@ -71,7 +72,9 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 //
 // A cluster still at entry version 6 cannot store the marks, so it disables the affected actions instead.
 func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
-	canProve, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
+	canProve := s.useVersion(proofSince)
+	live := s.useVersion(outageSince)
+	before := s.Jobs
 	if live {
 		s.Unrecorded = s.Unrecorded.mergeIfClose(lost)
 	} else if canProve {
@@ -85,7 +88,8 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 		} else if canProve {
 			j.LostSince = s.gapStartV8(j)
 		}
-		j.Lost, j.Queue = LostLog{Until: max(lost.Until, j.Lost.Until)}, slices.Clone(j.Queue)
+		j.Lost = LostLog{Until: max(lost.Until, j.Lost.Until)}
+		j.Queue = slices.Clone(j.Queue)
 		for i := range j.Queue {
 			j.Queue[i].MayRepeat = true
 		}
@@ -94,7 +98,8 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 		}
 		if live && j.NeedsProof() {
 			// Search the chain immediately, while the log still holds the other jobs' transactions from that period.
-			j.Firing.Marked, j.Firing.Pieces[0].Laters = e.Index, 0
+			j.Firing.Marked = e.Index
+			j.Firing.Pieces[0].Laters = 0
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
 		case s.useVersion(7):
@@ -103,7 +108,8 @@ func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
 			}
 			s.putJob(j)
 		case isAction && j.MayHaveFired() && !j.Disabled:
-			unmarked.Disabled, unmarked.Queue = true, nil
+			unmarked.Disabled = true
+			unmarked.Queue = nil
 			s.putJob(unmarked)
 			s.addHistory(e, "job.disabled", id, "%s", lostLogReason)
 		}
@@ -150,20 +156,24 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 	case !j.Unsettled() || c.Firing != j.NextFiring():
 		return ErrJobSettle.with("the outcome of firing %d of %q is not in doubt", c.Firing, c.ID)
 	}
-	f, open := j.Firing, j.Lost.Until+inclusionWindow
+	f := j.Firing
+	open := j.Lost.Until + inclusionWindow
 	if f.Tx != nil {
 		open = max(open, f.Tx.Expires)
 	}
 	if !c.Done && e.At <= open {
 		return ErrJobSettle.with("its transaction can still take effect; look again in %d s", (open-e.At)/1000+1)
 	}
-	f.Pieces, f.Text = []Piece{{Ended: e.At}}, "settled by the operator"
+	f.Pieces = []Piece{{Ended: e.At}}
+	f.Text = "settled by the operator"
 	if c.Done {
 		s.endFiring(&j, e, JobResult{Outcome: JobDone})
 		s.addHistory(e, "job.settled", c.ID, "firing %d is done", c.Firing)
 	} else {
 		s.clearMark(&j, e, true)
-		f.Tx, f.Doubt, f.Settled = nil, "", true
+		f.Tx = nil
+		f.Doubt = ""
+		f.Settled = true
 		s.addHistory(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
 	}
 	s.putJob(j)

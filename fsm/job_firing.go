@@ -210,7 +210,8 @@ func (s *State) queueAll(t Trigger, matches func(JobSchedule) bool) {
 		case !matches(j.Spec.When) || j.Disabled:
 			continue
 		case len(j.Queue) >= maxJobQueue:
-			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, t.At
+			j.Counts.Dropped++
+			j.DroppedAt = t.At
 			s.recordDisplaced(&j, t.At, t, 1)
 		default:
 			j.Queue = appendBounded(j.Queue, t, maxJobQueue)
@@ -231,7 +232,8 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	}
-	mayRepeat, fired := c.MayRepeat(j), j.Fired
+	mayRepeat := c.MayRepeat(j)
+	fired := j.Fired
 	t, err := c.consumeTrigger(&j, e)
 	if err != nil {
 		return err
@@ -289,22 +291,25 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 			j.Fired = e.At
 		}
 		return Trigger{Kind: TriggerSchedule, At: e.At}, nil
-	case j.Due == 0 || c.Due != j.Due || !when.ByBlock() && e.At < j.Due:
+	case j.Due == 0 || c.Due != j.Due || (!when.ByBlock() && e.At < j.Due):
 		return Trigger{}, ErrJobStale.with("%q is not due", c.ID)
 	case when.Periodic() && c.Next <= j.Due, !when.Periodic() && c.Next != 0:
 		return Trigger{}, ErrJob.with("%q is due at %d, so its next due time cannot be %d", c.ID, j.Due, c.Next)
 	}
 	t := Trigger{Kind: TriggerSchedule, At: j.Due}
 	if when.ByBlock() {
-		t.At, t.Block = e.At, uint32(j.Due)
+		t.At = e.At
+		t.Block = uint32(j.Due)
 	}
-	j.Fired, j.Due = j.Due, c.Next
+	j.Fired = j.Due
+	j.Due = c.Next
 	return t, nil
 }
 
 // initPieces creates a new firing's first pieces. A range continues at the cursor, however much time has passed [J5].
 func (j *Job) initPieces(lib uint32) {
-	f, r := j.Firing, j.Spec.Range
+	f := j.Firing
+	r := j.Spec.Range
 	if !j.Spec.HasRange() || f.Trigger.Kind == TriggerRemoval {
 		f.Pieces = []Piece{{}}
 		return
@@ -319,7 +324,8 @@ func (j *Job) initPieces(lib uint32) {
 		if lib <= j.Cursor {
 			return
 		}
-		f.Trigger.First, f.Trigger.Last = j.Cursor+1, lib
+		f.Trigger.First = j.Cursor + 1
+		f.Trigger.Last = lib
 	}
 	f.addPieces(r, f.Trigger.First-1)
 }
@@ -336,9 +342,11 @@ func (f *Firing) addPieces(r RangeSpec, after uint32) {
 // advance drops the finished pieces at the front, and moves the cursor up to the lowest unfinished block [J5].
 func (j *Job) advance() {
 	f := j.Firing
-	cursor, end := f.Pieces[0].Cursor, f.Pieces[len(f.Pieces)-1].Last
+	cursor := f.Pieces[0].Cursor
+	end := f.Pieces[len(f.Pieces)-1].Last
 	for len(f.Pieces) > 0 && f.Pieces[0].Done {
-		cursor, f.Pieces = f.Pieces[0].Last, f.Pieces[1:]
+		cursor = f.Pieces[0].Last
+		f.Pieces = f.Pieces[1:]
 	}
 	if len(f.Pieces) > 0 {
 		cursor = f.Pieces[0].Cursor
@@ -382,7 +390,8 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	f := j.Firing
 	// A "failed" outcome would tempt the operator to run it again.
 	if r.Outcome == JobFailed && j.NeedsProof() {
-		f.Failed, f.Pieces = false, []Piece{{Ended: e.At}}
+		f.Failed = false
+		f.Pieces = []Piece{{Ended: e.At}}
 		s.markInDoubt(j, e, "the log has no record of that time, and its attempts have failed")
 		return
 	}
@@ -406,12 +415,17 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	j.Unproven = mayRepeat && retried && s.useVersion(unprovenSince)
 	switch r.Outcome {
 	case JobDone:
-		j.Counts.Done, j.Succeeded, j.Failures = j.Counts.Done+1, e.At, 0
+		j.Counts.Done++
+		j.Succeeded = e.At
+		j.Failures = 0
 		s.queueFollowers(j.Spec.ID, e, r.Block, mayRepeat)
 	case JobUnneeded:
-		j.Counts.Skipped, j.Succeeded, j.Failures = j.Counts.Skipped+1, e.At, 0
+		j.Counts.Skipped++
+		j.Succeeded = e.At
+		j.Failures = 0
 	case JobFailed, JobUnknown:
-		j.Counts.Failed, j.Failures = j.Counts.Failed+1, j.Failures+1
+		j.Counts.Failed++
+		j.Failures++
 	case JobSkipped, JobCanceled:
 		j.Counts.Skipped++
 		return
@@ -426,7 +440,8 @@ func (s *State) recordJobHealth(j *Job, e Entry, reason string) {
 		j.Announced = false
 		s.addHistory(e, "job.recovered", j.Spec.ID, "")
 	case j.Failures > 0 && !j.Announced && (j.Alarmed == 0 || e.At-j.Alarmed >= announceInterval):
-		j.Announced, j.Alarmed = true, e.At
+		j.Announced = true
+		j.Alarmed = e.At
 		s.addHistory(e, "job.failing", j.Spec.ID, "%s", reason)
 	}
 }

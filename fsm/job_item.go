@@ -69,7 +69,10 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	}
 	j.Items = slices.Clone(j.Items)
 	for _, item := range items {
-		item.Created, item.Failures, item.Tried, item.Problem = e.At, 0, 0, ""
+		item.Created = e.At
+		item.Failures = 0
+		item.Tried = 0
+		item.Problem = ""
 		if item.Expires == 0 {
 			item.Expires = item.expiryAfter(j.Spec.Keep)
 		}
@@ -82,7 +85,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 		}
 		j.Items = append(j.Items, item)
 	}
-	count, size := len(j.Items), encodedSize(j.Items)
+	count := len(j.Items)
+	size := encodedSize(j.Items)
 	for id, other := range s.Jobs {
 		if id != j.Spec.ID && len(other.Items) > 0 {
 			count, size = count+len(other.Items), size+encodedSize(other.Items)

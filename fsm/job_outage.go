@@ -90,19 +90,21 @@ func (s *State) MajorityStarted() int64 {
 // markOverdueActions marks as possible repeats the actions due before a majority of the managers started. If the log
 // was never confirmed, that startup may have ended an outage.
 func (s *State) markOverdueActions(e Entry) {
-	restarted, before := min(s.MajorityStarted(), e.At), s.Jobs
+	restarted := min(s.MajorityStarted(), e.At)
+	before := s.Jobs
 	for id := range before {
 		j, _ := s.job(id) // cannot fail
 		if j.Spec.Kind != JobAction {
 			continue
 		}
 		since := restarted
-		if j.Due != 0 || j.Spec.When.After != 0 && j.Succeeded != 0 {
+		if j.Due != 0 || (j.Spec.When.After != 0 && j.Succeeded != 0) {
 			since = min(since, j.earliestDue(Trigger{Kind: TriggerSchedule, At: j.Due}))
 		}
 		mark := func(t *Trigger) {
 			if due := j.earliestDue(*t); due < restarted {
-				t.MayRepeat, since = true, min(since, due)
+				t.MayRepeat = true
+				since = min(since, due)
 			}
 		}
 		j.Queue = slices.Clone(j.Queue)
@@ -118,7 +120,8 @@ func (s *State) markOverdueActions(e Entry) {
 		if j.NeedsProof() {
 			j.Firing.Marked = e.Index
 		}
-		j.LostSince, j.Lost = earliestGapStart(before, id, since), LostLog{Until: max(restarted, j.Lost.Until)}
+		j.LostSince = earliestGapStart(before, id, since)
+		j.Lost = LostLog{Until: max(restarted, j.Lost.Until)}
 		s.putJob(j)
 	}
 }

@@ -73,7 +73,8 @@ func earliestGapStart(jobs map[string]Job, id string, since int64) int64 {
 	for _, name := range followedJobs(jobs, id) {
 		j := jobs[name]
 		open := inherited || j.MayHaveFired() || j.dueInLostLog()
-		if inherited = open && j.Lost.Until == 0; open && !inherited {
+		inherited = open && j.Lost.Until == 0
+		if open && !inherited {
 			since = min(since, j.LostSince)
 		}
 	}
@@ -118,7 +119,8 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 		lost.Since = max(lost.Since, e.At-when.After)
 	}
 	if lost.Until > 0 && lost.Since < lost.Until+inclusionWindow && s.useVersion(proofSince) {
-		j.Lost, j.LostSince = LostLog{Until: lost.Until}, lost.Since
+		j.Lost = LostLog{Until: lost.Until}
+		j.LostSince = lost.Since
 	}
 }
 
@@ -126,11 +128,13 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	// clockMargin is how far a block's timestamp may precede the firing's due time, in ms.
 	const clockMargin = 2000
-	f, when := j.Firing, j.Spec.When
+	f := j.Firing
+	when := j.Spec.When
 	span := Unrecorded{Since: f.Started - clockMargin}
 	if f.Trigger.MayRepeat {
 		span = Unrecorded{Until: f.Started + inclusionWindow}
-		jobs, lost := withKey(s.Jobs, j.Spec.ID, j), Unrecorded{}
+		jobs := withKey(s.Jobs, j.Spec.ID, j)
+		lost := Unrecorded{}
 		for _, id := range followedJobs(jobs, j.Spec.ID) { // a triggering job's gap may be wider than j's
 			if marked := jobs[id]; marked.Lost.Until != 0 {
 				lost = lost.joined(Unrecorded{Since: marked.LostSince, Until: marked.Lost.Until})
@@ -141,7 +145,7 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	if j.InDoubt() && s.VersionInUse() < outageSince { // the cause may be an outage that is later than the stored mark
 		span.Until = max(span.Until, max(f.Started, s.MajorityStarted())+inclusionWindow)
 	}
-	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "" || when.After != 0 && j.Succeeded != 0) {
+	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "" || (when.After != 0 && j.Succeeded != 0)) {
 		span.Since = max(span.Since, j.earliestDue(f.Trigger)-clockMargin)
 	}
 	if f.Tx != nil {

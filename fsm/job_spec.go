@@ -210,11 +210,13 @@ func (j JobSpec) checkKind() error {
 }
 
 func (j JobSpec) checkActions() error {
-	supplied, signers := false, map[Signer]bool{}
+	supplied := false
+	signers := map[Signer]bool{}
 	for _, a := range j.Actions() {
 		supplied = supplied || a.Data == ""
 		for _, s := range a.Signers() {
-			switch signers[s] = true; {
+			signers[s] = true
+			switch {
 			case a.Account == "" || a.Name == "" || s.Actor == "" || s.Permission == "":
 				return ErrJob.with("each action needs an account, a name and a permission")
 			case s.Permission == "owner" || s.Permission == "active":

@@ -77,7 +77,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 // same head block produce the same bytes, which would take effect once and be counted twice.
 func (s *State) HasTransaction(id string) bool {
 	for _, j := range s.Jobs {
-		if j.Firing != nil && j.Firing.Tx != nil && j.Firing.Tx.ID == id ||
+		if (j.Firing != nil && j.Firing.Tx != nil && j.Firing.Tx.ID == id) ||
 			slices.ContainsFunc(j.Results, func(r JobResult) bool { return r.Text == id }) {
 			return true
 		}
@@ -98,7 +98,8 @@ func (c ExpireTransaction) apply(s *State, e Entry) error {
 	j.Firing.Tx = nil
 	switch {
 	case j.InDoubt(): // another transaction of this firing may have taken effect
-		p.Attempt, p.Ended = nil, e.At
+		p.Attempt = nil
+		p.Ended = e.At
 	case p.Failures > j.Spec.Retries:
 		s.endFiring(&j, e, JobResult{Outcome: JobFailed, Attempt: c.Attempt})
 	case j.Disabled:

@@ -228,7 +228,8 @@ func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, blo
 	if signed+1 < s.Lease.First || signed > s.Lease.Last {
 		return ErrRange.with("last signed slot %d is not in %d..%d", signed, s.Lease.First-1, s.Lease.Last)
 	}
-	s.Lease.Last, s.Lease.Released = signed, true
+	s.Lease.Last = signed
+	s.Lease.Released = true
 	s.LastBlock = block
 	return nil
 }

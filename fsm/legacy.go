@@ -15,7 +15,8 @@ func parseLegacyEvent(e Event) (d Details) {
 	switch e.Kind {
 	case "lease.granted", "lease.released":
 		head, reason, _ := strings.Cut(e.Text, ": ")
-		if d.Reason = reason; e.Kind == "lease.granted" {
+		d.Reason = reason
+		if e.Kind == "lease.granted" {
 			d = parseLegacyGrant(reason)
 		}
 		_, _ = fmt.Sscanf(head, "epoch %d,", &d.Epoch) // stays 0 (no lease) if the text does not match

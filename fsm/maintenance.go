@@ -13,9 +13,11 @@ type EndMaintenance struct {
 func (EndMaintenance) Kind() string { return "maintenance.end" }
 
 func (c EndMaintenance) apply(s *State, e Entry) error {
-	until, subject := s.Cluster.MaintenanceUntil, s.Cluster.Name
+	until := s.Cluster.MaintenanceUntil
+	subject := s.Cluster.Name
 	if c.Member != "" {
-		until, subject = s.Members[c.Member].Until, c.Member
+		until = s.Members[c.Member].Until
+		subject = c.Member
 	}
 	switch {
 	case c.Until == 0 || c.Until != until:
@@ -24,10 +26,12 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 		return ErrDeadline.with("the maintenance has %d ms left", c.Until-e.At)
 	}
 	if c.Member == "" {
-		s.Cluster.Maintenance, s.Cluster.MaintenanceUntil = false, 0
+		s.Cluster.Maintenance = false
+		s.Cluster.MaintenanceUntil = 0
 	} else {
 		m := s.Members[c.Member]
-		m.Maintenance, m.Until = false, 0
+		m.Maintenance = false
+		m.Until = 0
 		s.Members = withMember(s.Members, m)
 	}
 	s.addHistory(e, "maintenance.ended", subject, "its time was over")

@@ -148,12 +148,19 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	old, known := s.Members[m.ID]
 	if known {
-		m.Maintenance, m.Until, m.Paused, m.Nonvoter, m.Joined = old.Maintenance, old.Until, old.Paused, old.Nonvoter, old.Joined
+		m.Maintenance = old.Maintenance
+		m.Until = old.Until
+		m.Paused = old.Paused
+		m.Nonvoter = old.Nonvoter
+		m.Joined = old.Joined
 	} else {
 		if len(s.Members) >= maxMembers {
 			return ErrMemberBad.with("the limit of %d members is reached: remove the dead ones", len(s.Members))
 		}
-		m.Joined, m.Nonvoter, m.Until, m.Paused = e.At, false, 0, false
+		m.Joined = e.At
+		m.Nonvoter = false
+		m.Until = 0
+		m.Paused = false
 	}
 	s.Members = withMember(s.Members, m)
 	if before := cmp.Or(old.P2P, s.Lost[m.ID]); before != m.P2P {
@@ -187,7 +194,8 @@ func (c SetMember) apply(s *State, e Entry) error {
 		m.NoFailover = *c.NoFailover
 	}
 	if c.Maintenance != nil {
-		m.Maintenance, m.Until = *c.Maintenance, c.Until
+		m.Maintenance = *c.Maintenance
+		m.Until = c.Until
 	}
 	suffix := ""
 	if c.Nonvoter != nil {

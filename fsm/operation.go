@@ -88,7 +88,7 @@ func (o Operation) Current() Step {
 // Disruptive reports whether the operation moves or may stop production. Only one such operation runs at a time, except
 // for a handoff that belongs to a rolling operation.
 func (o Operation) Disruptive() bool {
-	return o.Kind == KindHandoff || o.Rolling() && disruptive(o.Kind, o.Current().Name) || o.Task != nil && stepStopsNodes(o.Current().Name)
+	return o.Kind == KindHandoff || (o.Rolling() && disruptive(o.Kind, o.Current().Name)) || (o.Task != nil && stepStopsNodes(o.Current().Name))
 }
 
 // Operation looks up an operation by id.
@@ -176,7 +176,7 @@ func (c StartOperation) minVersion() uint32 {
 	return max(versionIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), versionIf(4, c.Task != nil),
 		versionIf(6, c.Vacant),
 		versionIf(7, c.Strict), versionIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
-		versionIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
+		versionIf(8, (c.Task != nil && c.Task.Prompt) || acceptsDowntime(c.Roll, c.Task)),
 		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.usesGivenSnapshot()),
 		versionIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
@@ -269,8 +269,10 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	case s.Lease.Open() && s.Lease.Holder == h.To:
 		return ErrHandoff.with("%q already holds the lease", h.To)
 	}
-	h.From, h.Epoch = s.Lease.Holder, s.Lease.Epoch
-	o.Handoff, o.Vacant = &h, c.Vacant
+	h.From = s.Lease.Holder
+	h.Epoch = s.Lease.Epoch
+	o.Handoff = &h
+	o.Vacant = c.Vacant
 	o.Steps = []Step{{Name: StepValidate, Since: e.At}}
 	s.Operations = appendOperation(s.Operations, o)
 	s.addHistory(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, cmp.Or(h.From, "nobody"), h.When)

@@ -116,7 +116,7 @@ func (p Plan) check(s *State) error {
 		return ErrPlan.with("the kind %q is not %s, %s or %s", clip(p.Name), KindBackup, KindVerify, KindSweep)
 	case schedules != 1:
 		return ErrPlan.with("it needs exactly one schedule: an interval, a cron expression or a number of blocks")
-	case p.Every < 0 || p.Every > 0 && p.Every < 1000, p.Jitter < 0 || p.Jitter > maxJitter, p.Blackout < 0 || p.Blackout > MaxStep, p.Late < 0, p.Tries < 0 || p.Tries > 16:
+	case p.Every < 0 || (p.Every > 0 && p.Every < 1000), p.Jitter < 0 || p.Jitter > maxJitter, p.Blackout < 0 || p.Blackout > MaxStep, p.Late < 0, p.Tries < 0 || p.Tries > 16:
 		return ErrPlan.with("a value is out of range: every %d ms, jitter %d ms, blackout %d ms, late after %d ms, %d tries",
 			p.Every, p.Jitter, p.Blackout, p.Late, p.Tries)
 	case p.Cron != "" && !isValidName(p.Cron):
@@ -158,9 +158,17 @@ func (c PutPlan) apply(s *State, e Entry) error {
 	if err := old.checkNotFired(p.ID, p.Due, p.DueBlock); err != nil {
 		return err
 	}
-	p.Try, p.Fired, p.FiredAt, p.Operation, p.Count, p.Skipped, p.Why = 0, old.Fired, old.FiredAt, old.Operation, old.Count, old.Skipped, old.Why
+	p.Try = 0
+	p.Fired = old.Fired
+	p.FiredAt = old.FiredAt
+	p.Operation = old.Operation
+	p.Count = old.Count
+	p.Skipped = old.Skipped
+	p.Why = old.Why
 	p.Former = nil
-	p.Actor, p.Task.Cancel, p.Task.Why = clip(e.Actor), false, ""
+	p.Actor = clip(e.Actor)
+	p.Task.Cancel = false
+	p.Task.Why = ""
 	s.Plans = withKey(s.Plans, p.ID, p)
 	s.addHistory(e, "plan.put", p.ID, "%s in %s", p.Name, p.Task.Repository)
 	return nil
@@ -179,7 +187,9 @@ func (c SetPlan) apply(s *State, e Entry) error {
 		if err := p.checkNotFired(c.ID, c.Due, c.DueBlock); err != nil {
 			return err
 		}
-		p.Due, p.DueBlock, p.Try = c.Due, c.DueBlock, 0
+		p.Due = c.Due
+		p.DueBlock = c.DueBlock
+		p.Try = 0
 	}
 	p.Disabled = c.Disabled
 	s.Plans = withKey(s.Plans, p.ID, p)
@@ -219,7 +229,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 		return ErrPlan.with("%q is disabled", c.ID)
 	case !c.Now && (c.Due != p.Due || c.DueBlock != p.DueBlock || c.Try != p.Try):
 		return ErrPlan.with("the firing is stale: %q is due at %d, block %d, after %d tries", c.ID, p.Due, p.DueBlock, p.Try)
-	case c.Again && (p.Try >= s.PlanRetries(p) || last.Outcome != Failed && last.Outcome != Expired):
+	case c.Again && (p.Try >= s.PlanRetries(p) || (last.Outcome != Failed && last.Outcome != Expired)):
 		return ErrPlan.with("%q has no failed run to retry, or no tries left", c.ID)
 	case c.Start != nil && last.Outcome == Running:
 		return last.busyError()
@@ -233,21 +243,26 @@ func (c FirePlan) apply(s *State, e Entry) error {
 		if err := p.start(*c.Start, s, e); err != nil {
 			return err
 		}
-		p.Operation, p.Why = e.Index, ""
+		p.Operation = e.Index
+		p.Why = ""
 		if !c.Again {
-			p.Fired, p.Count = max(e.At, 1), p.Count+1
+			p.Fired = max(e.At, 1)
+			p.Count++
 		}
 	}
 	switch {
 	case c.Again:
-		if p.Try++; p.Try > p.Tries {
+		p.Try++
+		if p.Try > p.Tries {
 			s.useVersion(defaultRetrySince) // an older version would have refused this entry
 		}
 	case c.Now:
 		p.Try = 0
 	default:
 		p.FiredAt = max(p.Due, int64(p.DueBlock))
-		p.Due, p.DueBlock, p.Try = c.Next, c.NextBlock, 0
+		p.Due = c.Next
+		p.DueBlock = c.NextBlock
+		p.Try = 0
 		p.Former = nil
 	}
 	if c.Skip != "" {
@@ -271,7 +286,9 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 		return ErrPlan.with("%q can only start a %s", p.ID, p.Name)
 	}
 	requested := *c.Task
-	requested.Backup, requested.Avoid, requested.Plan = "", nil, ""
+	requested.Backup = ""
+	requested.Avoid = nil
+	requested.Plan = ""
 	if p.Task.Limit == 0 {
 		requested.Limit = 0
 	}

@@ -50,7 +50,8 @@ func (c FireHandoff) clipped() Command {
 func HandoffID(index uint64) string { return fmt.Sprint("handoff-", index) }
 
 func (c PlanHandoff) apply(s *State, e Entry) error {
-	h, id := c.Handoff, HandoffID(e.Index)
+	h := c.Handoff
+	id := HandoffID(e.Index)
 	target, known := s.Members[h.To]
 	_, taken := s.Plans[id]
 	switch {
@@ -82,7 +83,7 @@ func (c FireHandoff) apply(s *State, e Entry) error {
 		return ErrPlan.with("%q is not due for another %d ms", c.ID, h.At-e.At)
 	}
 	if c.Start != nil {
-		if o := c.Start.Handoff; c.Start.Name != KindHandoff || o == nil || o.When != h.When || h.To != "" && o.To != h.To {
+		if o := c.Start.Handoff; c.Start.Name != KindHandoff || o == nil || o.When != h.When || (h.To != "" && o.To != h.To) {
 			return ErrPlan.with("the handoff differs from the one planned as %q", c.ID)
 		}
 		e.Actor = cmp.Or(h.Actor, e.Actor)

@@ -29,7 +29,8 @@ type Recovery struct {
 // Beyond only extends the ranges.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
-	members, lost := map[string]Member{}, maps.Clone(s.Lost)
+	members := map[string]Member{}
+	lost := maps.Clone(s.Lost)
 	for id, m := range s.Members {
 		if id == r.By {
 			m.Nonvoter = false
@@ -46,7 +47,8 @@ func (s *State) Recovered(r Recovery) *State {
 		}
 	}
 	isRepeat := len(members) == len(s.Members) && s.Lease.Fenced()
-	next.Members, next.Lost = members, lost
+	next.Members = members
+	next.Lost = lost
 	recorded := s.lastRecorded()
 	for _, id := range r.Lost {
 		next.forgetMember(Entry{At: r.At}, id)

@@ -153,7 +153,9 @@ func (r *retention) keepAlarms(lines []int, limit int) {
 	}
 	identify := func(i int) identity { return identity{r.lines[i].Kind, r.lines[i].Subject, r.details[i].Cause} }
 	for len(lines) > limit {
-		repeats, perKind, most := map[identity]int{}, map[string]int{}, 0
+		repeats := map[identity]int{}
+		perKind := map[string]int{}
+		most := 0
 		for _, i := range lines {
 			repeats[identify(i)]++
 			perKind[r.lines[i].Kind]++
@@ -176,14 +178,15 @@ func (r *retention) keepLossAndReturn(incident int, member string) {
 	kept := 0
 	for i := incident; i < len(r.lines) && kept < maxLossLines; i++ {
 		e := r.lines[i]
-		if e.Subject != member || e.Kind != MemberLost && e.Kind != MemberBack {
+		if e.Subject != member || (e.Kind != MemberLost && e.Kind != MemberBack) {
 			continue
 		}
 		if kept == 0 && i > incident && e.Since > r.lines[incident].At+lostWithin {
 			return
 		}
 		r.keep[i] = true
-		if kept++; e.Kind == MemberBack {
+		kept++
+		if e.Kind == MemberBack {
 			return
 		}
 	}

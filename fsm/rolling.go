@@ -148,7 +148,8 @@ func (s Step) Faults() string {
 			members[i] += ", " + p.Member
 			continue
 		}
-		faults, members = append(faults, p.Fault), append(members, p.Member)
+		faults = append(faults, p.Fault)
+		members = append(members, p.Member)
 	}
 	if s.Name == StepTrigger && failed < len(s.Parts) { // only one member has to see the trigger
 		return ""

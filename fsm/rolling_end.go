@@ -73,7 +73,7 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 		return ErrStep.with("%q has already finished its part of step %d of operation %d", c.Member, c.Number, c.ID)
 	case c.Incarnation == "" || s.Members[c.Member].Incarnation != c.Incarnation:
 		return ErrIncarnation.with("%q now has a different incarnation", c.Member)
-	case c.Percent < 0 || c.Percent > 100 || c.Fault != "" && !c.Ended:
+	case c.Percent < 0 || c.Percent > 100 || (c.Fault != "" && !c.Ended):
 		return ErrStep.with("progress must be 0 to 100 %%, and only the final report can have a fault")
 	case c.Deadline != 0 && (o.Strict || c.Deadline-MaxTask > e.At):
 		return ErrDeadline.with("the limit of operation %d cannot be extended to %d", c.ID, c.Deadline)
@@ -145,7 +145,7 @@ func (s *State) Needless(o Operation) bool {
 	}
 	return !slices.ContainsFunc(s.Left(o), func(id string) bool {
 		h := s.Homes[id]
-		return h.Runs.Tag != o.Roll.Upgrade.Tag || h.Tag != "" && h.Tag != h.Runs.Tag
+		return h.Runs.Tag != o.Roll.Upgrade.Tag || (h.Tag != "" && h.Tag != h.Runs.Tag)
 	})
 }
 
@@ -182,7 +182,7 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	}
 	step := o.Current()
 	switch {
-	case o.Roll.Fault != "" || stepStopsNodes(step.Name) && step.Faults() != "":
+	case o.Roll.Fault != "" || (stepStopsNodes(step.Name) && step.Faults() != ""):
 		return ErrStep.with("operation %d is being rolled back, or will end by itself", c.ID)
 	case step.Name == StepArm || step.Name == StepFork || step.Name == StepResume:
 		return ErrStep.with("operation %d is a hard fork that is already under way", c.ID)
@@ -203,14 +203,15 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 func (s *State) cancelBy(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
-	case !stepStopsNodes(step.Name) || step.Name == StepFork || !step.hasFailed() && step.Name != StepReplace:
+	case !stepStopsNodes(step.Name) || step.Name == StepFork || (!step.hasFailed() && step.Name != StepReplace):
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.EndBy != 0:
 		return nil
 	}
 	s.addHistory(e, "operation.cancel", step.Assignee, "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
 	return s.changeOperation(c.ID, "", func(o *Operation) {
-		if o.EndBy = c.EndBy; o.Roll != nil {
+		o.EndBy = c.EndBy
+		if o.Roll != nil {
 			o.Roll = new(*o.Roll)
 			o.Roll.Cancel = true
 		} else {

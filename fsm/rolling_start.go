@@ -8,8 +8,15 @@ import (
 // startRolling validates the request and fills in the operation from the state.
 func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	r := *c.Roll
-	r.Before, r.Done, r.Undone, r.Fault, r.Cancel, r.Overlaid = nil, nil, nil, "", false, 0
-	r.Crashed, r.Discarded, r.Verdict = nil, 0, nil
+	r.Before = nil
+	r.Done = nil
+	r.Undone = nil
+	r.Fault = ""
+	r.Cancel = false
+	r.Overlaid = 0
+	r.Crashed = nil
+	r.Discarded = 0
+	r.Verdict = nil
 	if len(r.Members) == 0 {
 		r.Members = nil // the command's own list must not be modified
 		for _, id := range s.MemberIDs() {
@@ -116,7 +123,7 @@ const maxTag = 64
 
 // isVersionTag reports whether text is a valid version tag, which names a folder; node/versions has the same rule.
 func isVersionTag(text string) bool {
-	isAlnum := func(r rune) bool { return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' }
+	isAlnum := func(r rune) bool { return (r >= '0' && r <= '9') || (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') }
 	return text != "" && len(text) <= maxTag && isAlnum(rune(text[0])) &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !isAlnum(r) && !strings.ContainsRune("._+-", r) })
 }

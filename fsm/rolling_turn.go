@@ -137,9 +137,10 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 }
 
 func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
-	now, r := o.Current(), *o.Roll
+	now := o.Current()
+	r := *o.Roll
 	fault := r.Fault + c.Fault
-	isRollback := c.Step == StepUndo || c.Step == StepHandOver && o.Kind != KindRestart
+	isRollback := c.Step == StepUndo || (c.Step == StepHandOver && o.Kind != KindRestart)
 	other, waits := s.blocker(o)
 	switch {
 	case !slices.Contains(nextSteps[o.Kind][now.Name], c.Step):

@@ -103,15 +103,17 @@ func (c PutRound) apply(s *State, e Entry) error {
 	if c.Version != s.Round.Version || len(s.Round.Schedule) == 0 {
 		s.addHistory(e, "round.schedule", "", "version %d, %d producers", c.Version, len(c.Schedule))
 	}
-	s.Round.Version, s.Round.Schedule = c.Version, c.Schedule
-	s.Round.Producers, s.Round.Window = maps.Clone(c.Producers), c.Window
+	s.Round.Version = c.Version
+	s.Round.Schedule = c.Schedule
+	s.Round.Producers = maps.Clone(c.Producers)
+	s.Round.Window = c.Window
 	return nil
 }
 
 func (c PutWindow) apply(s *State, e Entry) error {
 	first := c.Window.First
 	_, stored := s.Round.Counted(first)
-	if s.Round.IsFinal(first) || !stored && s.Round.Skipped != 0 && first < s.Round.Skipped {
+	if s.Round.IsFinal(first) || (!stored && s.Round.Skipped != 0 && first < s.Round.Skipped) {
 		return ErrRound.with("the window from slot %d is final, or was skipped", first)
 	}
 	return s.putWindow(e, c.Window)
@@ -151,7 +153,8 @@ func (s *State) putWindow(e Entry, w Window) error {
 }
 
 func (w Window) slotsMatchCounts() bool {
-	signed, missed := strings.Count(w.Slots, "s"), strings.Count(w.Slots, "m")
+	signed := strings.Count(w.Slots, "s")
+	missed := strings.Count(w.Slots, "m")
 	return len(w.Slots) == chain.WindowSlots && signed == w.Signed && missed == w.Missed && signed+missed+strings.Count(w.Slots, ".") == chain.WindowSlots
 }
 
@@ -179,7 +182,9 @@ func (s *State) addToHour(add Hour) {
 		hours = slices.Insert(hours, i, Hour{At: add.At})
 	}
 	h := &hours[i]
-	h.Due, h.Signed, h.Missed = h.Due+add.Due, h.Signed+add.Signed, h.Missed+add.Missed
+	h.Due += add.Due
+	h.Signed += add.Signed
+	h.Missed += add.Missed
 	s.Round.Hours = hours[max(0, len(hours)-maxHours):]
 }
 

@@ -98,7 +98,8 @@ func (c FillGap) apply(s *State, e Entry) error {
 			return ErrRound.with("inconsistent hour at %d: due %d, signed %d, missed %d", h.At, h.Due, h.Signed, h.Missed)
 		}
 		s.addToHour(h)
-		sum.Due, sum.Missed = sum.Due+h.Due, sum.Missed+h.Missed
+		sum.Due += h.Due
+		sum.Missed += h.Missed
 	}
 	old := s.Round.Gaps[i]
 	rest := slices.DeleteFunc([]Gap{{old.First, g.First - 1}, {g.Last + 1, old.Last}}, func(o Gap) bool {

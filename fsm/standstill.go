@@ -43,10 +43,11 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 		t = Standstill{Member: e.By, Since: e.At}
 	}
 	_, moving := s.HandoffOf(e.By)
-	if c.Halted && !t.Halted && (moving || s.Lease.Open() && s.Lease.Holder == e.By) {
+	if c.Halted && !t.Halted && (moving || (s.Lease.Open() && s.Lease.Holder == e.By)) {
 		return ErrHolds.with("%q", e.By)
 	}
-	t.Until, t.Halted = e.At+standstillTTL, c.Halted
+	t.Until = e.At + standstillTTL
+	t.Halted = c.Halted
 	s.Standstill = t
 	return nil
 }
@@ -55,7 +56,7 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 func (s *State) StandsStill(member string, at int64) bool {
 	_, stopped := s.Working(member)
 	_, halted := s.Halted(member)
-	return stopped || halted || s.Standstill.Member == member && s.Standstill.Active(at)
+	return stopped || halted || (s.Standstill.Member == member && s.Standstill.Active(at))
 }
 
 // MayStandStill returns an error if a member's turn cannot begin.

@@ -122,16 +122,16 @@ func (o Operation) writesRepository() bool {
 // conflictsWith reports whether two backup operations cannot run at the same time. A sweep excludes scans and
 // other writers of its repository.
 func (o Operation) conflictsWith(other Operation) bool {
-	return o.Task.Repository == other.Task.Repository &&
-		(o.writesRepository() && other.writesRepository() || o.Kind == KindScan && other.Kind == KindSweep || o.Kind == KindSweep && other.Kind == KindScan) ||
-		o.Task.Member != "" && o.Task.Member == other.Task.Member && o.usesNodeData() && other.usesNodeData()
+	return (o.Task.Repository == other.Task.Repository &&
+		((o.writesRepository() && other.writesRepository()) || (o.Kind == KindScan && other.Kind == KindSweep) || (o.Kind == KindSweep && other.Kind == KindScan))) ||
+		(o.Task.Member != "" && o.Task.Member == other.Task.Member && o.usesNodeData() && other.usesNodeData())
 }
 
 // taskBlocker returns the operation that a new or queued backup operation has to wait for: a conflicting one that is
 // running or was queued earlier.
 func (s *State) taskBlocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {
-		if other.Task == nil || other.ID == o.ID || other.Current().Name == StepQueued && other.ID > o.ID {
+		if other.Task == nil || other.ID == o.ID || (other.Current().Name == StepQueued && other.ID > o.ID) {
 			continue
 		}
 		if o.conflictsWith(other) {

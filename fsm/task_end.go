@@ -8,7 +8,7 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	switch {
 	case (c.Stored != nil) != (good && step.Name == StepStore):
 		return ErrStep.with("the stored backup must be reported at the end of step %q, and only then", StepStore)
-	case c.Damaged && (c.Fault == "" || step.Name != StepCheck && step.Name != StepFetch):
+	case c.Damaged && (c.Fault == "" || (step.Name != StepCheck && step.Name != StepFetch)):
 		return ErrStep.with("damage can only be reported as a fault of step %q or %q", StepCheck, StepFetch)
 	}
 	if good && step.Name == StepSweep && c.Remaining > 0 {
@@ -36,7 +36,11 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		s.markSuspect(b)
 		s.addHistory(e, "backup.damaged", c.Member, "%s in %s%s", b.ID, b.Repository, reasonSuffix(c.Fault))
 	case good && step.Name == StepCheck && readable:
-		b.State, b.Fault, b.Verified, b.Trial, b.Suspect = BackupDone, "", at, t.Trial, false
+		b.State = BackupDone
+		b.Fault = ""
+		b.Verified = at
+		b.Trial = t.Trial
+		b.Suspect = false
 	default:
 		return nil
 	}

@@ -5,7 +5,8 @@ import "slices"
 // startTask validates the request and fills in the operation from the state.
 func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	t := *c.Task
-	t.Cancel, t.Why = false, ""
+	t.Cancel = false
+	t.Why = ""
 	if err := s.checkStartTask(c.Name, t, e); err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (s *State) checkReadBackup(kind string, t Task) error {
 		return nil
 	case !known:
 		return ErrNoBackup.with("%q", clip(t.Backup))
-	case b.Repository != t.Repository || b.State != BackupDone && (b.State != BackupDamaged || kind == KindRestore):
+	case b.Repository != t.Repository || (b.State != BackupDone && (b.State != BackupDamaged || kind == KindRestore)):
 		return ErrBackup.with("%q is in repository %q and is %s", t.Backup, b.Repository, b.State)
 	case kind == KindVerify:
 		return nil
@@ -149,7 +150,7 @@ func (s *State) validateTaskFields(kind string, t Task) error {
 	switch {
 	case t.Limit <= 0 || t.Limit > MaxTask:
 		return ErrAsked.with("the time limit per step is %d ms, but must be 1 to %d", t.Limit, MaxTask)
-	case t.Keep < 0 || t.Keep > maxKeep || t.Keep > 0 && kind != KindBackup:
+	case t.Keep < 0 || t.Keep > maxKeep || (t.Keep > 0 && kind != KindBackup):
 		return ErrAsked.with("a retention of %d ms is out of range, or the operation is not a backup", t.Keep)
 	case t.Given && (kind != KindRestore || t.Auto || t.Repository != "" || t.Member == ""):
 		return ErrAsked.with("a given snapshot is only for an operator's restore of a member, without a repository")

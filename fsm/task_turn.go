@@ -44,7 +44,8 @@ func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 		s.Homes = withKey(s.Homes, t.Member, h)
 	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) {
-		o.Task, o.Deadline = &t, c.Deadline
+		o.Task = &t
+		o.Deadline = c.Deadline
 		o.Steps = append(slices.Clip(slices.Clone(o.Steps)), step)
 	}); err != nil {
 		return err

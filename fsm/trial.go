@@ -86,7 +86,7 @@ func (o Operation) ChangedAt(member string) int64 {
 	}
 	for _, step := range o.Steps {
 		part, own := step.Part(member)
-		if own && (step.Name == StepSwitch || step.Name == StepRestart && (o.Kind == KindRollout || part.Has(CauseNewProgram))) {
+		if own && (step.Name == StepSwitch || (step.Name == StepRestart && (o.Kind == KindRollout || part.Has(CauseNewProgram)))) {
 			return step.Since
 		}
 	}
