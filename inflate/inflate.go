@@ -84,7 +84,8 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	case Zstd:
 		var z *zstd.Decoder
 		if z, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(memory))); err == nil {
-			plain, r.close = z, z.Close
+			plain = z
+			r.close = z.Close
 		}
 	case XZ:
 		plain, err = xz.NewReader(in, memory)
