@@ -18,7 +18,8 @@ const bigIntThreshold = 256
 func Append(dst, b []byte) []byte {
 	const limbDigits, limbBase = 5, 58 * 58 * 58 * 58 * 58
 	for len(b) > 0 && b[0] == 0 {
-		dst, b = append(dst, digits[0]), b[1:]
+		dst = append(dst, digits[0])
+		b = b[1:]
 	}
 	if len(b) > bigIntThreshold {
 		return appendLong(dst, b)
@@ -33,7 +34,8 @@ func Append(dst, b []byte) []byte {
 		b = b[size:]
 		for i, limb := range limbs {
 			carry += uint64(limb) << (8 * size)
-			limbs[i], carry = uint32(carry%limbBase), carry/limbBase
+			limbs[i] = uint32(carry % limbBase)
+			carry /= limbBase
 		}
 		for ; carry > 0; carry /= limbBase {
 			limbs = append(limbs, uint32(carry%limbBase))
@@ -42,7 +44,8 @@ func Append(dst, b []byte) []byte {
 	start := len(dst)
 	for i, limb := range limbs {
 		for n := 0; n < limbDigits && (limb > 0 || i < len(limbs)-1); n++ {
-			dst, limb = append(dst, digits[limb%58]), limb/58
+			dst = append(dst, digits[limb%58])
+			limb /= 58
 		}
 	}
 	slices.Reverse(dst[start:])
@@ -63,7 +66,9 @@ func appendLong(dst, b []byte) []byte {
 // Decode decodes text and reports whether it is valid base58. It takes quadratic time, so callers limit the length.
 func Decode(text string) ([]byte, bool) {
 	zeros := len(text) - len(strings.TrimLeft(text, digits[:1]))
-	n, radix, digit := new(big.Int), big.NewInt(58), new(big.Int)
+	n := new(big.Int)
+	radix := big.NewInt(58)
+	digit := new(big.Int)
 	for i := range len(text) {
 		d := strings.IndexByte(digits, text[i])
 		if d < 0 {
