@@ -32,7 +32,7 @@ func Parse(text string) (uint64, bool) {
 	var v uint64
 	for i := range len(text) {
 		switch digit := digitOf(text[i]); {
-		case digit < 0 || i == 12 && digit > 15:
+		case digit < 0 || (i == 12 && digit > 15):
 			return 0, false
 		case i == 12:
 			v |= uint64(digit)
