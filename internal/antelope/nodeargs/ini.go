@@ -30,13 +30,15 @@ func ParseINI(text string) ([]Setting, error) {
 			continue
 		}
 		if line[0] == '[' && line[len(line)-1] == ']' {
-			if section = line[1 : len(line)-1]; !strings.HasSuffix(section, ".") {
+			section = line[1 : len(line)-1]
+			if !strings.HasSuffix(section, ".") {
 				section += "."
 			}
 			continue
 		}
 		key, value, ok := strings.Cut(line, "=")
-		if key = strings.Trim(key, iniWhitespace); !ok || key == "" {
+		key = strings.Trim(key, iniWhitespace)
+		if !ok || key == "" {
 			return nil, fmt.Errorf("line %d: want `key = value`%s", n, lineHint(line))
 		}
 		all = append(all, Setting{Key: section + key, Value: strings.Trim(value, iniWhitespace)})

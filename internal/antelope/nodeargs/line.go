@@ -77,7 +77,9 @@ func parseWord(word string) []Option {
 	if head, value, attached := strings.Cut(word, "="); len(head) > 2 && strings.HasPrefix(head, "--") {
 		o := Option{Name: FullName(head[2:]), written: head}
 		if attached {
-			o.Values, o.written, o.attached = []string{value}, head+"=", true
+			o.Values = []string{value}
+			o.written = head + "="
+			o.attached = true
 		}
 		return []Option{o}
 	}

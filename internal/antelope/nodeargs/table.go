@@ -102,7 +102,8 @@ func FullName(name string) string { return FullNameIn(name, maps.Keys(kinds)) }
 
 // FullNameIn is [FullName] for a build with the given options.
 func FullNameIn(name string, options iter.Seq[string]) string {
-	full, matches := name, 0
+	full := name
+	matches := 0
 	for option := range options {
 		if strings.HasPrefix(option, name) {
 			full = option
