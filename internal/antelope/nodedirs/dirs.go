@@ -66,7 +66,8 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	place := func(option, base, fallback string) string {
 		f := Folder{Option: option, Value: value(option, fallback), Base: base}
 		f.Path = Under(paths[base], f.Value)
-		paths[option], d.optionFolders = f.Path, append(d.optionFolders, f)
+		paths[option] = f.Path
+		d.optionFolders = append(d.optionFolders, f)
 		return f.Path
 	}
 	archive := func(option, base string) string {

@@ -38,7 +38,8 @@ func (s Stores) LostTo(next Stores, filled []string) []Move {
 	var lost []Move
 	var found []string
 	for _, kind := range storeKinds {
-		from, to := s[kind.option], next[kind.option]
+		from := s[kind.option]
+		to := next[kind.option]
 		if from == "" || to == "" || fsutil.SamePath(from, to) {
 			continue
 		}

@@ -70,7 +70,8 @@ func ReadMounts(file string) (Mounts, error) {
 func (all Mounts) Of(path string) (mount Mount, found bool) {
 	for _, m := range all {
 		if Within(path, m.Point) && len(m.Point) >= len(mount.Point) { // a later mount hides an earlier one
-			mount, found = m, true
+			mount = m
+			found = true
 		}
 	}
 	return mount, found

@@ -69,7 +69,8 @@ type Move struct {
 func (s Stores) MovesTo(next Stores) []Move {
 	var moves []Move
 	for _, kind := range storeKinds {
-		from, to := s[kind.option], next[kind.option]
+		from := s[kind.option]
+		to := next[kind.option]
 		if from == "" || to == "" || fsutil.SamePath(from, to) {
 			continue
 		}
