@@ -13,7 +13,8 @@ func Reads(version, kind, madeBy string) bool {
 	if version != "" && version == madeBy {
 		return true
 	}
-	reader, writer := sortKey(version), sortKey(madeBy)
+	reader := sortKey(version)
+	writer := sortKey(madeBy)
 	return kind == "snapshot" && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
 }
 
