@@ -83,14 +83,14 @@ func (h History) AllowsReplay() bool { return h.Allows(1) }
 
 // AllowsBackup is Allows for a backup with the given head block. A data backup always replaces the logs.
 func (h History) AllowsBackup(snapshot bool, head uint32) bool {
-	return !h.Kept() || snapshot && h.Fit.Has(head)
+	return !h.Kept() || (snapshot && h.Fit.Has(head))
 }
 
 // Survives reports whether the history stays complete after restoring a backup of blocks first to head. A data backup
 // may contain a full block log, which the node then extends by syncing, but no state history or traces. Automatic
 // restores use AllowsBackup instead, because they leave the logs in place.
 func (h History) Survives(snapshot bool, first, head uint32) bool {
-	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
+	return h.AllowsBackup(snapshot, head) || (!snapshot && h.Kinds == BlockLog && first == 1)
 }
 
 // Needs tells the operator which snapshots are compatible.

@@ -66,7 +66,7 @@ func (n Node) Read(blocks Blocks) History {
 		h.Kinds, h.Fit = h.Kinds|kind, h.Fit.intersect(fit)
 	}
 	for _, log := range stateHistoryLogs {
-		if n.Unsure || nodeargs.HasPlugin(n.Settings, "state_history_plugin") && n.isOn(log.option) {
+		if n.Unsure || (nodeargs.HasPlugin(n.Settings, "state_history_plugin") && n.isOn(log.option)) {
 			fit, err := readStateHistory(n.Dirs, log.name)
 			if log.recreated {
 				fit.From = 0

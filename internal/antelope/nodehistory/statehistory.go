@@ -122,7 +122,9 @@ func (l logFile) lastEntry() (last entry, ok bool) {
 		if !complete {
 			break
 		}
-		last, ok, at = next, true, next.end
+		last = next
+		ok = true
+		at = next.end
 	}
 	return last, ok
 }
@@ -145,7 +147,7 @@ func (l logFile) lastIndexed() int64 {
 	}
 	firstTorn := sort.Search(int(info.Size()/8), func(i int) bool {
 		_, ok := l.entryAt(position(i))
-		return !ok || i > 0 && position(i) == 0 // a power loss leaves zeros
+		return !ok || (i > 0 && position(i) == 0) // a power loss leaves zeros
 	})
 	return position(firstTorn - 1)
 }
@@ -155,7 +157,8 @@ func (l logFile) headerAt(at int64) (entry, bool) {
 	if _, err := l.ReadAt(b[:], at); err != nil {
 		return entry{}, false
 	}
-	magic, payload := binary.LittleEndian.Uint64(b[:]), binary.LittleEndian.Uint64(b[40:])
+	magic := binary.LittleEndian.Uint64(b[:])
+	payload := binary.LittleEndian.Uint64(b[40:])
 	e := entry{binary.BigEndian.Uint32(b[8:]), at + entryHeader + int64(payload) + 8, magic&prunedFlag != 0}
 	return e, magic>>32 == entryMagic && uint16(magic) == 0 && e.num != 0 && payload <= uint64(l.size)
 }

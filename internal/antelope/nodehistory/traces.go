@@ -60,7 +60,8 @@ func lastInSlice(path string) (last uint32, err error) {
 	for b = b[4:]; ; {
 		switch {
 		case len(b) >= blockEntrySize && b[0] == blockEntry:
-			last, b = max(last, binary.LittleEndian.Uint32(b[1+32:])), b[blockEntrySize:]
+			last = max(last, binary.LittleEndian.Uint32(b[1+32:]))
+			b = b[blockEntrySize:]
 		case len(b) >= libEntrySize && b[0] == libEntry:
 			b = b[libEntrySize:]
 		default:
