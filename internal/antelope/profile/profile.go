@@ -45,8 +45,11 @@ func Scaled(name string) (Profile, error) {
 	if !ok {
 		return p, fmt.Errorf("there is no profile %q: choose mainnet or bad-day", name)
 	}
-	p.Write, p.Load, p.Stop = p.Write/60, p.Load/60, p.Stop/60
-	p.State, p.Snapshot = p.State/1000, p.Snapshot/1000
+	p.Write /= 60
+	p.Load /= 60
+	p.Stop /= 60
+	p.State /= 1000
+	p.Snapshot /= 1000
 	p.Retain /= uint32(24 * time.Hour / ScaledSnapshotEvery)
 	return p, nil
 }
