@@ -26,7 +26,8 @@ func Block(path string) (num uint32, id string) {
 		return 0, ""
 	}
 	defer f.Close()
-	header, state := section(f, headerSection), section(f, blockSection)
+	header := section(f, headerSection)
+	state := section(f, blockSection)
 	if len(header) < 4 || len(state) < 6 {
 		return 0, ""
 	}

@@ -21,7 +21,8 @@ func OfOtherChain(path, chainID string) bool {
 	}
 	defer f.Close()
 	id, err := hex.DecodeString(chainID)
-	header, global := section(f, headerSection), section(f, globalSection)
+	header := section(f, headerSection)
+	global := section(f, globalSection)
 	hasChainID := len(header) >= 4 && binary.LittleEndian.Uint32(header) >= chainIDVersion && len(global) > 0
 	return err == nil && hasChainID && !bytes.Contains(global, id)
 }

@@ -146,12 +146,14 @@ func onlySnapshot(r File, use func(File) error) error {
 		}
 		switch {
 		case bytes.HasPrefix(entry.Head, []byte(Magic)):
-			if withMagic = append(withMagic, h.Name); len(withMagic) == 1 {
+			withMagic = append(withMagic, h.Name)
+			if len(withMagic) == 1 {
 				bestErr = use(entry)
 			}
 		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed ||
 			inflate.Foreign(entry.Head) != ""):
-			if named = append(named, h.Name); len(withMagic) == 0 && len(named) == 1 {
+			named = append(named, h.Name)
+			if len(withMagic) == 0 && len(named) == 1 {
 				bestErr = use(entry)
 			}
 		}
