@@ -22,14 +22,14 @@ func Explains(cause, effect wire.Alert) bool {
 
 func follows(effect, cause string) bool {
 	return slices.ContainsFunc(Of(effect).Follows, func(code string) bool {
-		return code == cause || Of(code).Outage && follows(code, cause)
+		return code == cause || (Of(code).Outage && follows(code, cause))
 	})
 }
 
 // Covers reports whether an alert may be grouped under its cause. Nothing is hidden behind an info alert or a less
 // severe one, and an alert that needs a separate action is never hidden.
 func Covers(cause, effect wire.Alert) bool {
-	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
+	asSevere := cause.Severity == wire.Critical || (cause.Severity == wire.Warning && effect.Severity != wire.Critical)
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
 }
 
