@@ -55,13 +55,16 @@ func Exists(home string) bool {
 // Generate creates a key if a home's File is missing or contains only comments, which are kept. File is written last,
 // so an interrupted call can be repeated.
 func Generate(home string) error {
-	path, start, write := filepath.Join(home, File), header, durable.Create
+	path := filepath.Join(home, File)
+	start := header
+	write := durable.Create
 	if Exists(home) {
 		text, err := textfile.Read(path)
 		if err != nil || len(Keys(string(text))) > 0 {
 			return err
 		}
-		start, write = strings.TrimSpace(string(text))+"\n", durable.Write
+		start = strings.TrimSpace(string(text)) + "\n"
+		write = durable.Write
 	}
 	key, err := blskey.Generate(rand.Reader)
 	if err != nil {
@@ -139,7 +142,7 @@ func AddTo(template, home string) (string, error) {
 		return "", hint.With(open, open.Hint)
 	}
 	for i, line := range strings.Split(string(text), "\n") {
-		if settings, err := nodeargs.ParseINI(line); err != nil || len(settings) > 0 && keyOf(line) == "" {
+		if settings, err := nodeargs.ParseINI(line); err != nil || (len(settings) > 0 && keyOf(line) == "") {
 			return "", hint.With(fmt.Errorf("%s: line %d is not a finalizer key", path, i+1),
 				"write it as in config.ini: signature-provider = PUB_BLS_...=KEY:...")
 		}

@@ -54,7 +54,8 @@ func (s Sample) IsVoting(key string) bool {
 func (s Sample) lastVotes(key string) (own, all chain.Slot) {
 	for _, vote := range s.Votes {
 		slot := chain.SlotAt(vote.BlockTime.UnixMilli())
-		if all = max(all, slot); strings.TrimRight(vote.PublicKey, "=") == key {
+		all = max(all, slot)
+		if strings.TrimRight(vote.PublicKey, "=") == key {
 			own = max(own, slot)
 		}
 	}
@@ -73,7 +74,7 @@ func (s Sample) hasQuorumAlone(key string) bool {
 // the key was seen voting, the node must be in sync with an advancing chain, unless the chain cannot advance without
 // that key.
 func (s Sample) CanConfirm(key string, standing Standing) bool {
-	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.quorumNeeds(key))
+	return s.Current() || (s.Now != 0 && !s.Syncing && (standing != Taken || s.quorumNeeds(key)))
 }
 
 // quorumNeeds reports whether the other finalizers that voted for the latest blocks lack a quorum without the key.
@@ -116,7 +117,8 @@ type Watch struct {
 // or while this key alone could form them. The absence must last longer than a round, because a distant finalizer's
 // votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
-	if w.counting = false; !s.Current() {
+	w.counting = false
+	if !s.Current() {
 		if w.unvoted >= unvotedSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
 			return Free // the producers have paused for lack of this vote, so the round will never end
 		}
@@ -126,7 +128,7 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 		w.began = s.Head
 	}
 	own, all := s.lastVotes(key)
-	visible := s.isRecent(all) || s.hasQuorumAlone(key) && s.LIB == w.last.LIB
+	visible := s.isRecent(all) || (s.hasQuorumAlone(key) && s.LIB == w.last.LIB)
 	last := w.last
 	w.last = s
 	switch {
@@ -138,7 +140,8 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	case !visible:
 		return Unknown
 	}
-	if w.counting = true; s.isRecent(last.Now) && s.Head > last.Head {
+	w.counting = true
+	if s.isRecent(last.Now) && s.Head > last.Head {
 		w.unvoted += s.Head - last.Head
 	}
 	if w.unvoted < chain.Slot(s.Producers*chain.WindowSlots+recentSlots) {
