@@ -74,7 +74,7 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 	})
 	// Such members are never fit, however healthy their node is.
 	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
-	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
+	works := self.Fit || (excluded && self.Node == "running" && self.Head.Num > 0)
 	switch {
 	// Fitness is not enough: even a node without peers is fit, so that it can restart a chain.
 	case self.Role != wire.RoleWitness && (!works || IsBehind(o, self)):
