@@ -25,7 +25,7 @@ func (l *loss) checkChain() {
 	for _, id := range l.producers {
 		switch peers, complete := l.outsidePeers(id, l.lost); {
 		case peers > 0:
-			singlePeer = singlePeer || peers == 1 && complete
+			singlePeer = singlePeer || (peers == 1 && complete)
 		case !complete:
 			unknown = append(unknown, id)
 		default:
@@ -50,7 +50,9 @@ func (l *loss) checkChain() {
 // outsidePeers counts the outside peers that a member's blocks reach, directly or through other members' nodes, if the
 // member "without" is lost. complete is false if any of those nodes may have more peers.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
-	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
+	outside := map[uint32]bool{}
+	hosts := map[string]bool{}
+	reached := []string{from}
 	complete = true
 	for i := 0; i < len(reached); i++ {
 		links := l.links(reached[i])

@@ -131,7 +131,8 @@ const probeTime = 10 * time.Second
 
 // justStarted reports whether the failed probes of a member may date from before its start.
 func (l *loss) justStarted(id string) bool {
-	m, r := l.State.Members[id], l.Peers[id].Report
+	m := l.State.Members[id]
+	r := l.Peers[id].Report
 	catchingUp := r.Incarnation != m.Incarnation
 	return catchingUp || (m.Started != 0 && r.At-m.Started < probeTime.Milliseconds())
 }
@@ -164,10 +165,11 @@ func (l *loss) chooseProducers() {
 // checkFinalizer checks that another node could take over our finality voting. That requires the next holder to
 // activate another key.
 func (l *loss) checkFinalizer() {
-	votes, configured := false, false
+	votes := false
+	configured := false
 	for _, p := range l.Peers {
 		active := func(key string) bool { return health.KeyStart(key) == p.Report.Finality.Key }
-		votes = votes || p.Alive && p.Report.Fit && slices.ContainsFunc(l.State.Members[l.lost].Finalizers, active)
+		votes = votes || (p.Alive && p.Report.Fit && slices.ContainsFunc(l.State.Members[l.lost].Finalizers, active))
 		configured = configured || p.Report.Finality.Account != ""
 	}
 	if !votes {
@@ -245,7 +247,8 @@ func (l *loss) checkJobs() {
 			stranded = append(stranded, id)
 		}
 	}
-	if slices.Sort(stranded); len(stranded) > 0 {
+	slices.Sort(stranded)
+	if len(stranded) > 0 {
 		l.add(Jobs, wire.Info, "nobody can run these jobs: %s", strings.Join(stranded, ", "))
 	}
 }
@@ -262,7 +265,8 @@ func (l *loss) checkBackups() {
 			stranded = append(stranded, id)
 		}
 	}
-	if slices.Sort(stranded); len(stranded) > 0 {
+	slices.Sort(stranded)
+	if len(stranded) > 0 {
 		l.add(Backups, wire.Info, "no standby can make the backups of these plans: %s", strings.Join(stranded, ", "))
 	}
 }

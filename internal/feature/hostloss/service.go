@@ -11,11 +11,16 @@ func (l *loss) checkService() {
 	if !l.serves(l.lost) {
 		return
 	}
-	served, covered, connected, known := false, false, false, true
+	served := false
+	covered := false
+	connected := false
+	known := true
 	for _, id := range l.survivors {
 		if l.serves(id) {
 			peers, complete := l.outsidePeers(id, l.lost)
-			served, connected, known = true, connected || peers > 0, known && complete
+			served = true
+			connected = connected || peers > 0
+			known = known && complete
 			covered = covered || serving.Covers(l.Peers[id], l.Peers[l.lost].Report)
 		}
 	}

@@ -25,7 +25,7 @@ func (l *loss) checkSettings() {
 		return
 	}
 	for _, d := range l.Differences() {
-		if d.Member == l.lost && len(d.Differs) > 0 || l.Peers[d.Member].Alive && slices.Contains(d.From, l.lost) {
+		if (d.Member == l.lost && len(d.Differs) > 0) || (l.Peers[d.Member].Alive && slices.Contains(d.From, l.lost)) {
 			l.add(Settings, wire.Warning, "its work may fail on another member: %s", d)
 			return
 		}
