@@ -105,7 +105,8 @@ func (a *attempt) extend(heard time.Time) {
 
 // execute does the work within its time limits.
 func (a *attempt) execute(ctx context.Context, stop context.CancelCauseFunc) Result {
-	timeout, stall := milliseconds(a.job.Spec.Timeout), milliseconds(a.job.Spec.Stall)
+	timeout := milliseconds(a.job.Spec.Timeout)
+	stall := milliseconds(a.job.Spec.Stall)
 	defer time.AfterFunc(timeout, func() { stop(fmt.Errorf("timed out after %s", timeout)) }).Stop()
 	advanced := func() {}
 	if stall > 0 {
@@ -231,9 +232,14 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	var r fsm.ReportAttempt
 	var err error
 	for last := false; !last && err == nil; {
-		if r, last = a.pending.take(); last {
-			r.End, r.Block, r.BlockTime, r.Works = result.End, result.Block, result.BlockTime, result.Works
-			if r.Text = result.Text; r.Text == "" {
+		r, last = a.pending.take()
+		if last {
+			r.End = result.End
+			r.Block = result.Block
+			r.BlockTime = result.BlockTime
+			r.Works = result.Works
+			r.Text = result.Text
+			if r.Text == "" {
 				r.Text = a.pending.message()
 			}
 		}
@@ -245,7 +251,9 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	if !errors.Is(err, fsm.ErrGap) { // with ErrGap, the cursor and the items are still valid
 		r = fsm.ReportAttempt{}
 	}
-	r.End, r.Text, r.Works = fsm.EndError, err.Error(), false
+	r.End = fsm.EndError
+	r.Text = err.Error()
+	r.Works = false
 	if err := a.commit(ctx, r); err != nil && !errors.Is(err, errGone) {
 		a.cfg.Log.Warn("cannot report the end of an attempt", "job", a.work.Job, logkey.Err, err)
 	}
@@ -253,7 +261,9 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 
 // commit proposes the next report, retrying until its outcome is known. The error is errGone or a *refusedError.
 func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
-	r.ID, r.Attempt, r.Order = a.work.Job, a.work.Attempt, a.order+1
+	r.ID = a.work.Job
+	r.Attempt = a.work.Attempt
+	r.Order = a.order + 1
 	for first := time.Now(); ctx.Err() == nil; {
 		sent := time.Now()
 		proposeCtx, cancel := context.WithTimeout(ctx, schedule.Heartbeat)

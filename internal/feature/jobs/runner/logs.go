@@ -46,7 +46,7 @@ func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
 		return Output{}, err
 	}
 	for _, o := range slices.Backward(all) {
-		if firing != 0 && o.Firing != firing || attempt != 0 && o.Attempt != attempt {
+		if (firing != 0 && o.Firing != firing) || (attempt != 0 && o.Attempt != attempt) {
 			continue
 		}
 		if o.Text, err = os.ReadFile(l.path(job, o)); !errors.Is(err, fs.ErrNotExist) {
@@ -124,7 +124,8 @@ func (l *attemptLog) write(p []byte) (err error) {
 		if err := l.file.Truncate(0); err != nil {
 			return err
 		}
-		l.size, p = 0, slices.Concat([]byte(truncationNotice), kept, p)
+		l.size = 0
+		p = slices.Concat([]byte(truncationNotice), kept, p)
 	}
 	l.size += len(p)
 	_, err = l.file.Write(p)
@@ -136,7 +137,8 @@ func (l *attemptLog) close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := l.err
-	if l.err = fs.ErrClosed; l.file != nil {
+	l.err = fs.ErrClosed
+	if l.file != nil {
 		err = errors.Join(err, l.file.Close())
 	}
 	return err

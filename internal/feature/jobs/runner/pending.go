@@ -39,9 +39,13 @@ func (p *pendingReport) add(r fsm.ReportAttempt) (progress bool, err error) {
 	}
 	newState := r.State != "" && r.State != l.State
 	progress = r.Cursor > l.Cursor || r.Progress > l.Progress || len(r.Items) > 0 || newState
-	p.dirty, p.stateChanged = p.dirty || progress || r.Text != "" && r.Text != l.Text, p.stateChanged || newState
-	l.Cursor, l.Progress, l.Items = max(l.Cursor, r.Cursor), max(l.Progress, r.Progress), append(l.Items, r.Items...)
-	l.State, l.Text = cmp.Or(r.State, l.State), cmp.Or(r.Text, l.Text)
+	p.dirty = p.dirty || progress || (r.Text != "" && r.Text != l.Text)
+	p.stateChanged = p.stateChanged || newState
+	l.Cursor = max(l.Cursor, r.Cursor)
+	l.Progress = max(l.Progress, r.Progress)
+	l.Items = append(l.Items, r.Items...)
+	l.State = cmp.Or(r.State, l.State)
+	l.Text = cmp.Or(r.Text, l.Text)
 	return progress, nil
 }
 
@@ -63,10 +67,13 @@ func (p *pendingReport) take() (r fsm.ReportAttempt, all bool) {
 		r.Items, p.latest.Items = items[:maxReportItems:maxReportItems], items[maxReportItems:]
 		return r, false
 	}
-	if r = p.latest; !p.stateChanged {
+	r = p.latest
+	if !p.stateChanged {
 		r.State = ""
 	}
-	p.latest.Items, p.dirty, p.stateChanged = nil, false, false
+	p.latest.Items = nil
+	p.dirty = false
+	p.stateChanged = false
 	return r, true
 }
 

@@ -61,7 +61,8 @@ type launchedAttempt struct {
 // Run runs attempts until ctx is canceled, then ends them with fsm.EndLater, so that a planned stop raises no alert.
 func (r *Runner) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	launched, ended := map[uint64]*launchedAttempt{}, make(chan uint64)
+	launched := map[uint64]*launchedAttempt{}
+	ended := make(chan uint64)
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
 	var known map[string]fsm.Job

@@ -29,7 +29,8 @@ func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	if piece.Last != 0 {
 		// An attempt may fail after it has reported the last block. The next one gets that block again, so that no
 		// request has an empty range.
-		w.From, w.To = min(piece.Cursor+1, piece.Last), piece.Last
+		w.From = min(piece.Cursor+1, piece.Last)
+		w.To = piece.Last
 	}
 	if trigger.Kind == fsm.TriggerEvent {
 		w.Event = &wire.WorkEvent{Kind: job.Spec.When.On, Subject: trigger.Subject}
@@ -79,16 +80,19 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	case r.Final:
 		c.End = fsm.EndFinal
 	case r.Later:
-		c.End, c.Works = fsm.EndLater, true
+		c.End = fsm.EndLater
+		c.Works = true
 	case failed:
-		c.End, c.Text = fsm.EndError, r.Error
+		c.End = fsm.EndError
+		c.Text = r.Error
 	}
 	if len(r.State) > 0 {
 		var state bytes.Buffer
 		if err := json.Compact(&state, r.State); err != nil {
 			return c, fmt.Errorf("the state is not JSON: %w", err)
 		}
-		if c.State = state.String(); quotedSize(c.State) > fsm.MaxJobState {
+		c.State = state.String()
+		if quotedSize(c.State) > fsm.MaxJobState {
 			return c, fmt.Errorf("the state takes %d bytes; the limit is %d", quotedSize(c.State), fsm.MaxJobState)
 		}
 	}
@@ -110,7 +114,8 @@ func Understandable(state *fsm.State, r fsm.ReportAttempt) fsm.ReportAttempt {
 	if state.Understood(r) == nil {
 		return r
 	}
-	if r.Works = false; r.End == fsm.EndUnneeded {
+	r.Works = false
+	if r.End == fsm.EndUnneeded {
 		r.End = fsm.EndLater
 	}
 	return r
@@ -128,7 +133,8 @@ func reportedItem(w wire.WorkItem, member string) (fsm.Item, error) {
 	case w.To < w.From:
 		return item, fmt.Errorf("its block range from %d to %d is reversed", w.From, w.To)
 	case w.Path != "":
-		item.Place, item.Member = w.Path, member
+		item.Place = w.Path
+		item.Member = member
 	}
 	if w.Expires != "" {
 		at, err := time.Parse(time.RFC3339, w.Expires)
