@@ -35,7 +35,8 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	if j.Firing != nil && !j.Disabled && j.Due != 0 {
 		next = upcoming(j)
 	}
-	if o.Block = next.block; next.at > 0 && next.block == 0 {
+	o.Block = next.block
+	if next.at > 0 && next.block == 0 {
 		o.At = time.UnixMilli(next.at)
 	} else if next.command != nil && j.Spec.When.After != 0 { // its first run is due immediately
 		o.At = now

@@ -66,7 +66,9 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
-		now, clockWrong := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
+		// read once, so that no clock jump can fall between the check and the plan
+		now := c.Now()
+		clockWrong := l.clockIsOff()
 		ready, wait := l.confirmLog(ctx, s, now, clockWrong)
 		if ready && len(s.Jobs) > 0 {
 			wait = l.reconcile(ctx, s, now, clockWrong)
@@ -155,7 +157,8 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clo
 // reserve counts a proposed attempt against the limits.
 func (l *planner) reserve(j fsm.Job, d decision) {
 	if d.starts {
-		if l.attempts++; j.Spec.Kind == fsm.JobAction {
+		l.attempts++
+		if j.Spec.Kind == fsm.JobAction {
 			l.actions++
 		}
 	}

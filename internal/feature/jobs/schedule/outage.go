@@ -28,7 +28,8 @@ func (l *leader) confirmLog(
 	last := s.Continuity
 	if !l.outageHandled {
 		var decided bool
-		if l.outageHandled, decided = l.votersKeptRunning(last, now); !decided {
+		l.outageHandled, decided = l.votersKeptRunning(last, now)
+		if !decided {
 			return false, pollInterval / 5
 		}
 	}
@@ -36,7 +37,7 @@ func (l *leader) confirmLog(
 		return l.outageHandled, maxSleep
 	}
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
-	outage := !l.outageHandled || last.At != 0 && age > maxUnconfirmed
+	outage := !l.outageHandled || (last.At != 0 && age > maxUnconfirmed)
 	next := fsm.ConfirmLog{Previous: last.At, Voters: voters(s), Outage: outage}
 	if !outage && age < confirmInterval && maps.Equal(next.Voters, last.Voters) {
 		return true, confirmInterval - age
@@ -61,7 +62,9 @@ func (l *leader) confirmLog(
 // leader's election. Every majority includes one of them, so no committed entry can have been lost by restoring disks
 // from older copies.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
-	peers, running, unheard := l.Cluster.Peers(), 0, 0
+	peers := l.Cluster.Peers()
+	running := 0
+	unheard := 0
 	for id, incarnation := range last.Voters {
 		switch p := peers[id]; {
 		case p.Seen.Before(l.since):

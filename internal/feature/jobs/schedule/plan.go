@@ -30,8 +30,10 @@ func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *plann
 	l := &planner{state: s, peers: peers, at: at, unfitReason: map[string]string{}, attempts: s.RunningAttempts()}
 	best := control.BestHead(s, peers)
 	for id := range s.Members {
-		if l.unfitReason[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfitReason[id] == "" {
-			l.head, l.lib = max(l.head, peers[id].Report.Head.Num), max(l.lib, peers[id].Report.LIB)
+		l.unfitReason[id] = control.NodeUnfit(s, id, peers[id], best, at)
+		if l.unfitReason[id] == "" {
+			l.head = max(l.head, peers[id].Report.Head.Num)
+			l.lib = max(l.lib, peers[id].Report.LIB)
 			l.headTime = max(l.headTime, peers[id].Report.Head.Slot.UnixMilli())
 		}
 	}
@@ -96,7 +98,8 @@ func (l *planner) plan(j fsm.Job) decision {
 	starved := expired+removalPause < l.millis() && j.Swept <= lastResult(j).Ended
 	if removal != nil && (d.command == nil || starved) {
 		fire, _ := removal.(fsm.FireJob)
-		d.command, d.starts = removal, fire.On != nil
+		d.command = removal
+		d.starts = fire.On != nil
 	}
 	return d
 }
@@ -114,7 +117,8 @@ func newFire(j fsm.Job) fsm.FireJob {
 
 // fire decides whether a firing begins: for the oldest request or event, or else on schedule.
 func (l *planner) fire(j fsm.Job) decision {
-	when, r := j.Spec.When, j.Spec.Range
+	when := j.Spec.When
+	r := j.Spec.Range
 	switch {
 	case len(j.Queue) > 0:
 		fire := newFire(j)
@@ -201,14 +205,17 @@ func upcoming(j fsm.Job) decision {
 
 // fireWhenDue plans a job with a due time or block. The firing waits for a runner, and is skipped once it is too late.
 func (l *planner) fireWhenDue(j fsm.Job) decision {
-	now, fires := l.millis(), firesAt(j)
-	next, since := upcoming(j), fires
+	now := l.millis()
+	fires := firesAt(j)
+	next := upcoming(j)
+	since := fires
 	if j.Spec.When.ByBlock() {
 		now = int64(l.head)
 		next.poll = fires-now <= 4
 		since = l.millis() - (now-fires)*chain.SlotMillis
 		if l.head == 0 {
-			next.waitReason, next.stuck = reasonNoBlocks, true
+			next.waitReason = reasonNoBlocks
+			next.stuck = true
 		}
 	}
 	if now < fires {
@@ -219,8 +226,10 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 		return decision{at: since, waitReason: err.Error(), stuck: true}
 	}
 	fire := newFire(j)
-	fire.Due, fire.Next = j.Due, nextDue
-	if fire.Displaced = l.countMissedRuns(j, since, nextDue, skip); l.state.Understood(fire) != nil {
+	fire.Due = j.Due
+	fire.Next = nextDue
+	fire.Displaced = l.countMissedRuns(j, since, nextDue, skip)
+	if l.state.Understood(fire) != nil {
 		fire.Displaced = 0
 	}
 	d := l.start(j, fire, since, 0)
@@ -233,7 +242,8 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 			why = "the log has no record of that time"
 		}
 		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.waitReason, why))
-		d.command, d.starts = fire, false
+		d.command = fire
+		d.starts = false
 	}
 	d.block = next.block
 	return d
@@ -253,7 +263,8 @@ func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) 
 		return stuck(since, reason)
 	}
 	if j.Spec.HasRange() {
-		if fire.LIB = l.lib; on != nil {
+		fire.LIB = l.lib
+		if on != nil {
 			fire.LIB = l.peers[on.Member].Report.LIB
 		}
 		if fire.LIB == 0 {

@@ -59,8 +59,10 @@ func (l *planner) planInDoubt(j fsm.Job) decision {
 // pastLate reports whether the scheduled firing is overdue by more than the job's Late.
 func (l *planner) pastLate(j fsm.Job) bool {
 	now := l.millis()
-	if j.Due = j.Firing.Trigger.At; j.Spec.When.ByBlock() {
-		now, j.Due = int64(l.head), int64(j.Firing.Trigger.Block)
+	j.Due = j.Firing.Trigger.At
+	if j.Spec.When.ByBlock() {
+		now = int64(l.head)
+		j.Due = int64(j.Firing.Trigger.Block)
 	}
 	return j.Spec.Late != 0 && now-firesAt(j) > j.Spec.Late/dueUnit(j.Spec.When)
 }
@@ -72,12 +74,14 @@ func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
 // nextPiece returns the lowest piece that may start now, or else the earliest to become ready, and its start time.
 func (l *planner) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
 	f := j.Firing
-	if f == nil || f.Failed || j.Disabled && f.Tx == nil {
+	if f == nil || f.Failed || (j.Disabled && f.Tx == nil) {
 		return next, 0, false
 	}
 	for _, p := range f.Pieces {
-		if ready := l.readyAt(j, p); p.Waiting() && (!ok || at > l.millis() && ready < at) {
-			next, at, ok = p, ready, true
+		if ready := l.readyAt(j, p); p.Waiting() && (!ok || (at > l.millis() && ready < at)) {
+			next = p
+			at = ready
+			ok = true
 		}
 	}
 	return next, at, ok

@@ -11,7 +11,8 @@ import (
 // item that cannot be removed now does not hold up the others.
 func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 	var elsewhere *fsm.Runner
-	chosen, reason := false, ""
+	chosen := false
+	reason := ""
 	reached := chaintime.Reached(l.state, l.peers, l.at).UnixMilli()
 	for _, item := range j.Items {
 		if !item.Expired(reached) {
@@ -21,7 +22,7 @@ func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 		if item.Failures > 0 {
 			at = l.pauseEnd(item.Tried, backoff(j.Spec.ID, removalPause, item.Failures, item.Tried))
 		}
-		if at > l.millis() || command != nil && at >= since {
+		if at > l.millis() || (command != nil && at >= since) {
 			continue
 		}
 		member, known := l.state.Members[item.Member]
@@ -29,19 +30,23 @@ func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 		fire.Item = item.Name()
 		switch {
 		case item.Member == "" && !j.Spec.Removes, item.Member != "" && (!known || j.Spec.Kind != fsm.JobCommand):
-			command, since = fsm.ForgetItem{ID: j.Spec.ID, Item: item.Name()}, at
+			command = fsm.ForgetItem{ID: j.Spec.ID, Item: item.Name()}
+			since = at
 		case item.Member == "":
 			if !chosen {
 				elsewhere, reason = l.choose(j, "", 0)
 				chosen = true
 			}
-			if fire.On = elsewhere; reason == "" && !j.Orphaned() {
-				command, since = fire, at
+			fire.On = elsewhere
+			if reason == "" && !j.Orphaned() {
+				command = fire
+				since = at
 			}
 		case cmp.Or(l.whyUnavailable(item.Member), l.limitBlocker(j)) == "":
 			// deleting a file needs no node, and the holder may do it
 			fire.On = &fsm.Runner{Member: item.Member, Incarnation: member.Incarnation}
-			command, since = fire, at
+			command = fire
+			since = at
 		}
 	}
 	return command, since

@@ -66,7 +66,7 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 // Searching needs only blocks, so if the usual members have failed or are unavailable, every node is tried in turn.
 func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
-	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
+	if f := j.Firing; f == nil || f.Tx == nil || (anyAble && f.Pieces[0].Failures < usualTries) {
 		return ""
 	}
 	fit := slices.DeleteFunc(l.state.MemberIDs(), func(id string) bool {
@@ -79,7 +79,7 @@ func (l *planner) nextSearcher(j fsm.Job, anyAble bool) string {
 }
 
 func isCandidate(s *fsm.State, j fsm.Job, id string) bool {
-	return j.Spec.Member == id || j.Spec.Member == "" && s.Members[id].TakesTransactions()
+	return j.Spec.Member == id || (j.Spec.Member == "" && s.Members[id].TakesTransactions())
 }
 
 // MayRun reports whether a job's definition lets a member run it. Other members may only search for the job's
@@ -93,7 +93,7 @@ func MayRun(s *fsm.State, j fsm.Job, id string) bool {
 func MayLackFiles(j fsm.Job, p health.Peer) bool {
 	r := p.Report.Reach
 	return j.Spec.Member == "" && r != nil && (r.Settings.Of(sharedconf.JobFiles) == sharedconf.Missing ||
-		j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused)
+		(j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused))
 }
 
 // whyBarred returns why a job's definition keeps a member from running it, or "".
@@ -196,7 +196,8 @@ func lastServed(j fsm.Job) int64 {
 	}
 	if f := j.Firing; f != nil && f.Attempts > 0 {
 		for _, p := range f.Pieces {
-			if last = max(last, p.Ended); p.Attempt != nil {
+			last = max(last, p.Ended)
+			if p.Attempt != nil {
 				last = max(last, p.Attempt.Started)
 			}
 		}

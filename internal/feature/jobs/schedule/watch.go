@@ -68,7 +68,8 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 func (seen observedAttempt) abandonReason(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
-	timeout, stall := time.Duration(spec.Timeout)*time.Millisecond, time.Duration(spec.Stall)*time.Millisecond
+	timeout := time.Duration(spec.Timeout) * time.Millisecond
+	stall := time.Duration(spec.Stall) * time.Millisecond
 	switch {
 	case known && member.Incarnation != on.Incarnation:
 		return fmt.Sprintf("the manager of %s was restarted", on.Member)
