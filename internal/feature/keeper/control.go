@@ -117,7 +117,8 @@ func (k *keeper) serve(r request) {
 		r.answer <- Status{Error: "the manager is already being replaced"}
 	default:
 		k.Log.Info("reloading the manager", "program", k.program)
-		k.reloadReply, k.manager.reloading = r.answer, true
+		k.reloadReply = r.answer
+		k.manager.reloading = true
 		_ = k.manager.Signal(SignalReload)
 		k.expectPing()
 	}

@@ -179,7 +179,8 @@ func (k *keeper) relay(text string) {
 		if !k.wasReady { // the manager now holds the home's lock
 			k.listen()
 		}
-		k.manager.ready, k.wasReady = true, true
+		k.manager.ready = true
+		k.wasReady = true
 		k.answerReload(nil)
 	}
 	stopping := slices.Contains(lines, daemon.SdNotifyStopping)
@@ -201,7 +202,8 @@ func (k *keeper) expectPing() {
 // managerExited schedules the next manager, or returns the exit code if there will be none.
 func (k *keeper) managerExited() (code int, final bool) {
 	m := k.manager
-	k.manager, k.pingTimeout = nil, nil
+	k.manager = nil
+	k.pingTimeout = nil
 	if m.ready { // a manager that fails to start does not turn a reload into a crash
 		k.crashed = !m.reloading
 	}
@@ -212,7 +214,7 @@ func (k *keeper) managerExited() (code int, final bool) {
 	}
 	code, signal := m.Exit()
 	// A failed start is worth retrying only while a node is running.
-	cannotStart := !m.ready && (!k.wasReady || signal == 0 && (k.node == nil || code == exitUsage))
+	cannotStart := !m.ready && (!k.wasReady || (signal == 0 && (k.node == nil || code == exitUsage)))
 	switch {
 	case signal == SignalStop: // it was signaled before it had installed its handlers
 		return 0, true
@@ -281,7 +283,8 @@ func (k *keeper) stopNode() (err error) {
 			return err
 		}
 		if why := detector.Check(time.Time{}); why != "" {
-			sig, err = syscall.SIGKILL, fmt.Errorf("the node did not stop and was killed: %s", why)
+			sig = syscall.SIGKILL
+			err = fmt.Errorf("the node did not stop and was killed: %s", why)
 		}
 	}
 }

@@ -38,7 +38,8 @@ func startNode(m message) (*keptNode, error) {
 		closeAll(m.fds)
 		return nil, errors.New("the keeper did not receive a program and two pipes")
 	}
-	stdout, stderr := os.NewFile(uintptr(m.fds[0]), "stdout"), os.NewFile(uintptr(m.fds[1]), "stderr")
+	stdout := os.NewFile(uintptr(m.fds[0]), "stdout")
+	stderr := os.NewFile(uintptr(m.fds[1]), "stderr")
 	defer stdout.Close()
 	defer stderr.Close()
 	n := &keptNode{Node: *m.Node}
