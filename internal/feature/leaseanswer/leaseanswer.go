@@ -12,7 +12,7 @@ func InUse(s *fsm.State) bool { return s.EntryVersion() >= sinceVersion }
 
 // IsNewer reports whether a returned lease supersedes an earlier one. Responses can arrive in any order.
 func IsNewer(answer, earlier fsm.Lease) bool {
-	return answer.Epoch > earlier.Epoch || answer.Epoch == earlier.Epoch && answer.Last > earlier.Last
+	return answer.Epoch > earlier.Epoch || (answer.Epoch == earlier.Epoch && answer.Last > earlier.Last)
 }
 
 // Extend returns the applied lease plus any extensions in the answer. It only ever moves the end of an open lease: any
