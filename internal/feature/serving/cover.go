@@ -44,7 +44,8 @@ func Unique(s *fsm.State, peers map[string]health.Peer, id string) string {
 	if !s.Members[id].Relay || len(missing) == 0 || slices.Contains(missing, "") {
 		return ""
 	}
-	if missing = slices.Compact(missing); len(missing) > 1 {
+	missing = slices.Compact(missing)
+	if len(missing) > 1 {
 		return "both " + missing[0] + " and " + missing[1]
 	}
 	return missing[0]

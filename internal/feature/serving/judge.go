@@ -67,7 +67,8 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 			continue
 		}
 		settled := p.Report.Service == health.Serving || in.Now.Sub(j.inServiceSince[id]) >= SettleTime
-		v.Covered, v.Settled = true, v.Settled || settled
+		v.Covered = true
+		v.Settled = v.Settled || settled
 		if settled && head != 0 && p.Report.Head.Num > head+MaxLag {
 			ahead = id
 		}
@@ -104,7 +105,8 @@ func (j *Judge) recordInService(in Input) {
 		if !InService(p) {
 			continue
 		}
-		if seen[id] = j.inServiceSince[id]; seen[id].IsZero() {
+		seen[id] = j.inServiceSince[id]
+		if seen[id].IsZero() {
 			seen[id] = in.Now
 		}
 	}

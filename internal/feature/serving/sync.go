@@ -56,7 +56,8 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 		return s.Proven(n.Started)
 	}
 	if n.Head.Num != s.head {
-		s.head, s.headAt = n.Head.Num, now
+		s.head = n.Head.Num
+		s.headAt = now
 	}
 	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
 	isGaining := s.isGaining(n.Started, lag, now)
@@ -71,21 +72,25 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	}
 	atTip := !isGaining && n.PeerHead <= n.Head.Num && others <= n.Head.Num+MaxLag
 	steady := atTip && n.PeersKnown && now.Sub(s.since) >= steadyTime
-	if lag <= maxLiveHeadAge || steady && n.OutsidePeer {
+	if lag <= maxLiveHeadAge || (steady && n.OutsidePeer) {
 		s.Mark = Mark{At: now}
 		return true
 	}
 	// No outside peer confirms this head, so the result may change if newer blocks arrive.
-	return atTip && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
+	return (atTip && others == n.Head.Num) || (steady && s.Mark.Halted == n.Head.Num)
 }
 
 // isGaining reports whether the node has recently reduced its lag.
 func (s *Sync) isGaining(started time.Time, lag time.Duration, now time.Time) bool {
 	switch {
 	case !started.Equal(s.started) || s.since.IsZero():
-		s.started, s.since, s.lag, s.gainedAt = started, now, lag, time.Time{}
+		s.started = started
+		s.since = now
+		s.lag = lag
+		s.gainedAt = time.Time{}
 	case lag+minGain < s.lag:
-		s.lag, s.gainedAt = lag, now
+		s.lag = lag
+		s.gainedAt = now
 	default:
 		s.lag = max(s.lag, lag)
 	}
