@@ -41,7 +41,9 @@ func Compare(members []Member) (list []Difference) {
 	for i, d := range found {
 		if len(d.From)+len(d.Refused) > 0 {
 			slices.Sort(d.From)
-			d.Member, d.From, d.Differs = members[i].ID, slices.Compact(d.From), slices.Compact(d.Differs)
+			d.Member = members[i].ID
+			d.From = slices.Compact(d.From)
+			d.Differs = slices.Compact(d.Differs)
 			list = append(list, d)
 		}
 	}
@@ -51,10 +53,12 @@ func Compare(members []Member) (list []Difference) {
 // compare compares one digest across members, and records the differences of members[i] in found[i].
 func compare(members []Member, found []Difference, topic Topic, digest func(*Summary) Digest) {
 	owners := map[Digest][]string{}
-	common, required := Exempt, false
+	common := Exempt
+	required := false
 	for _, m := range members {
 		if d := digest(m.Summary); d.IsHash() {
-			owners[d], required = append(owners[d], m.ID), required || !m.Optional
+			owners[d] = append(owners[d], m.ID)
+			required = required || !m.Optional
 			if len(owners[d]) > len(owners[common]) {
 				common = d
 			}
