@@ -74,7 +74,8 @@ func walk(table reflect.Value, prefix, repository string) (all []Field) {
 			f := Field{Key: key, Value: value, Repository: repository, Loose: loose, secret: field.Tag.Get("secret")}
 			for topic := range sharedconf.NumTopics {
 				if topic.Tag() == tag {
-					f.Shared, f.Topic = true, topic
+					f.Shared = true
+					f.Topic = topic
 				}
 			}
 			all = append(all, f)

@@ -18,7 +18,8 @@ import (
 
 // Summarize returns the digests of a configuration and of the files that it names. The job topics are left as Exempt.
 func Summarize(c *config.Config) *sharedconf.Summary {
-	s, all := new(sharedconf.Summary), All(c)
+	s := new(sharedconf.Summary)
+	all := All(c)
 	for topic := range sharedconf.NumTopics {
 		switch {
 		case !Shares(c, topic), topic == sharedconf.Retention:
@@ -89,7 +90,8 @@ func ReadSecret(path string) (string, error) {
 	}
 	var lines []string
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			lines = append(lines, line)
 		}
 	}
