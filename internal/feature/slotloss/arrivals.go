@@ -43,10 +43,10 @@ func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 		*w = Received{Producer: producer, First: b, Last: b}
 		return
 	}
-	if b.Slot < w.First.Slot || b.Slot == w.First.Slot && b.Latency < w.First.Latency {
+	if b.Slot < w.First.Slot || (b.Slot == w.First.Slot && b.Latency < w.First.Latency) {
 		w.First = b
 	}
-	if b.Slot > w.Last.Slot || b.Slot == w.Last.Slot && b.Latency < w.Last.Latency {
+	if b.Slot > w.Last.Slot || (b.Slot == w.Last.Slot && b.Latency < w.Last.Latency) {
 		w.Last = b
 	}
 }
