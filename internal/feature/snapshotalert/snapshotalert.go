@@ -24,13 +24,14 @@ type Member struct {
 // postponement needs no warning while the member can recover from a backup by itself. A member that cannot take its
 // next snapshot, for example for lack of space, gets a warning immediately, because waiting will not help.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
-	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
+	age := m.Snapshots.Age(s.Now)
+	limit := 2 * m.Snapshots.Every
 	if limit > 0 && age <= limit && m.Snapshots.Problem != "" {
 		alerts.Add("snapshot_old", "member %s cannot take its next chain snapshot", m.ID).
 			Detail(": %s", m.Snapshots.Problem).Member(m.ID).Shared()
 		return
 	}
-	if limit == 0 || age <= limit && m.Waits == "" {
+	if limit == 0 || (age <= limit && m.Waits == "") {
 		return
 	}
 	d := alerts.Add("snapshot_old", "member %s has no recent chain snapshot to recover from", m.ID).
@@ -38,7 +39,7 @@ func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	if reason := cmp.Or(m.Snapshots.Problem, m.Waits); reason != "" {
 		d.Detail("; %s", reason)
 	}
-	if age <= limit || m.Waits != "" && m.Snapshots.Problem == "" && m.hasRecentBackup(s) {
+	if age <= limit || (m.Waits != "" && m.Snapshots.Problem == "" && m.hasRecentBackup(s)) {
 		d.Severity(wire.Info)
 	}
 }
