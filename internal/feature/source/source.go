@@ -43,14 +43,15 @@ func Parse(name, sha256 string) (Source, error) {
 		return Source{}, hint.New("its checksum is not a SHA-256", "sha256sum FILE shows it: 64 hex digits")
 	}
 	if !IsURL(name) {
-		if s.path = name; !filepath.IsAbs(name) {
+		s.path = name
+		if !filepath.IsAbs(name) {
 			return Source{}, hint.New("it is neither an absolute path nor a URL",
 				"give the file's full path on the member's host, or a URL that starts with https://")
 		}
 		return s, nil
 	}
 	var err error
-	if s.url, err = url.Parse(name); err != nil || s.url.Host == "" || s.url.Scheme != "https" && s.url.Scheme != "http" {
+	if s.url, err = url.Parse(name); err != nil || s.url.Host == "" || (s.url.Scheme != "https" && s.url.Scheme != "http") {
 		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote the URL
 			"write https://HOST/FILE, or a path; percent-encode / ? # and % in a password")
 	}
