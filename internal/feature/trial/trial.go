@@ -103,8 +103,8 @@ func SharesHoldersRisk(s *fsm.State, peers map[string]health.Peer) []string {
 	}
 	change := s.Homes[holder].Trial.Operation
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
-		changed := len(unchanged) > 0 && !slices.Contains(unchanged, id) ||
-			change != 0 && s.Homes[id].Trial.Operation == change
-		return !changed || !Pending(peers[id].Report.Stability) || id == holder && s.Lease.Open()
+		changed := (len(unchanged) > 0 && !slices.Contains(unchanged, id)) ||
+			(change != 0 && s.Homes[id].Trial.Operation == change)
+		return !changed || !Pending(peers[id].Report.Stability) || (id == holder && s.Lease.Open())
 	})
 }
