@@ -24,7 +24,8 @@ func (r Race[M, A]) Answers(ctx context.Context) iter.Seq[A] {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		answers := make(chan A, len(r.Members))
-		asked, answered := 0, 0
+		asked := 0
+		answered := 0
 		for answered < len(r.Members) && ctx.Err() == nil {
 			var slow <-chan time.Time
 			if asked < len(r.Members) {
