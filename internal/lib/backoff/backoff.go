@@ -8,7 +8,8 @@ import (
 
 // Delay returns first doubled n times, but at most limit. It never overflows, and a negative n counts as zero.
 func Delay(first, limit time.Duration, n int) time.Duration {
-	if n = max(n, 0); first > limit>>n {
+	n = max(n, 0)
+	if first > limit>>n {
 		return limit
 	}
 	return first << n
