@@ -42,7 +42,9 @@ func (o Options) start(cmd *exec.Cmd) error {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	attr := cmd.SysProcAttr
-	attr.Setpgid, attr.Setsid, attr.Pdeathsig = !o.NewSession, o.NewSession, o.DeathSignal
+	attr.Setpgid = !o.NewSession
+	attr.Setsid = o.NewSession
+	attr.Pdeathsig = o.DeathSignal
 	if o.User != nil {
 		attr.Credential = o.User
 	}
