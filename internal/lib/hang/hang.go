@@ -115,12 +115,14 @@ func (v *Detector) check(now, lastOutput time.Time, seen Workload) (reason strin
 		if advances || busy {
 			v.lastActive = now
 		}
-		v.sampled, v.seen = now, seen
+		v.sampled = now
+		v.seen = seen
 	}
 	if lastOutput.Before(v.began) {
 		lastOutput = v.began
 	}
-	lastProgress, lastActive := later(v.lastProgress, lastOutput), later(v.lastActive, lastOutput)
+	lastProgress := later(v.lastProgress, lastOutput)
+	lastActive := later(v.lastActive, lastOutput)
 	switch {
 	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
 		return "it takes too long"
