@@ -22,7 +22,8 @@ func EditCommands(text string, edit func(args string) string) string {
 		if match == nil {
 			return edited.String() + text
 		}
-		start, end := match[4], match[5]
+		start := match[4]
+		end := match[5]
 		midSentence := match[2] >= 0
 		if rest := sentenceResumes.FindStringIndex(text[start:end]); midSentence && rest != nil {
 			end = start + rest[0]

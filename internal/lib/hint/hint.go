@@ -117,7 +117,8 @@ func takeHint(err error) (hint string, bare error) {
 	if !ok || len(field.Index) > 1 || field.Type.Kind() != reflect.String { // a copy may share a promoted field
 		return "", err
 	}
-	if hint = value.FieldByIndex(field.Index).String(); hint == "" {
+	hint = value.FieldByIndex(field.Index).String()
+	if hint == "" {
 		return "", err
 	}
 	clone := reflect.New(value.Type())
