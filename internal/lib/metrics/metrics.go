@@ -91,7 +91,8 @@ func (out Writer) Flag(m *Metric, set bool, labels ...string) {
 
 // Histogram writes a distribution of durations in seconds. Buckets missing from d.Counts are empty.
 func (out Writer) Histogram(m *Metric, d meter.Distribution) {
-	buckets, sum := map[float64]uint64{}, uint64(0)
+	buckets := map[float64]uint64{}
+	sum := uint64(0)
 	for i, bound := range d.Bounds {
 		if i < len(d.Counts) {
 			sum += d.Counts[i]
