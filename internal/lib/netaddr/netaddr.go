@@ -85,7 +85,8 @@ func (n Names) Same(a, b string) bool {
 	if !samePort(a, b) {
 		return false
 	}
-	first, second := hostOf(a), hostOf(b)
+	first := hostOf(a)
+	second := hostOf(b)
 	if first == second {
 		return true
 	}
