@@ -77,7 +77,7 @@ func memoryGroups(root fs.FS) (dirs []string) {
 	text, _ := fs.ReadFile(root, "proc/self/cgroup") // a kernel may have no control groups
 	for line := range strings.Lines(string(text)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(fields) != 3 || fields[1] != "" && !slices.Contains(strings.Split(fields[1], ","), "memory") {
+		if len(fields) != 3 || (fields[1] != "" && !slices.Contains(strings.Split(fields[1], ","), "memory")) {
 			continue
 		}
 		mount := path.Join("sys/fs/cgroup", fields[1])

@@ -15,7 +15,8 @@ func (f FS) ThreadCPUs(pid int) (most string) {
 		id, _ := strconv.Atoi(entry.Name())
 		status, _ := tasks.Fields(id, "status")
 		if list := status["Cpus_allowed_list"]; id != pid && list != "" {
-			if count[list]++; count[list] > count[most] {
+			count[list]++
+			if count[list] > count[most] {
 				most = list
 			}
 		}
