@@ -92,7 +92,8 @@ func hideFields(v reflect.Value) {
 	case (kind == reflect.Pointer || kind == reflect.Interface) && !v.IsNil():
 		clone := reflect.New(v.Elem().Type())
 		clone.Elem().Set(v.Elem())
-		if hideFields(clone.Elem()); kind == reflect.Interface {
+		hideFields(clone.Elem())
+		if kind == reflect.Interface {
 			clone = clone.Elem()
 		}
 		v.Set(clone)
@@ -128,7 +129,8 @@ func hideAttrs(attrs []slog.Attr) []slog.Attr {
 }
 
 func hideAttr(a slog.Attr) slog.Attr {
-	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
+	a.Value = a.Value.Resolve()
+	switch a.Value.Kind() {
 	case slog.KindGroup:
 		a.Value = slog.GroupValue(hideAttrs(a.Value.Group())...)
 	case slog.KindString:

@@ -70,7 +70,8 @@ func Keys(text string) string { return hideCredentials(NodeLine(text)) }
 
 // Forms hides anything that looks like a secret: private keys, tokens, and the logins and queries of URLs.
 func Forms(text string) string {
-	if text = Keys(text); strings.Contains(text, "://") {
+	text = Keys(text)
+	if strings.Contains(text, "://") {
 		text = query.ReplaceAllString(hideLogins(text), "${1}"+Hidden)
 	}
 	return text
