@@ -61,7 +61,8 @@ func Blocked(name string) bool {
 	if len(all) == 0 {
 		return false
 	}
-	first, last := all[0], all[len(all)-1]
+	first := all[0]
+	last := all[len(all)-1]
 	if len(all) <= maxRemountRetries && last.mounts != mountTable() {
 		return false
 	}
