@@ -42,7 +42,8 @@ func CheckTOML(text []byte) error {
 }
 
 func depthOf(n *unstable.Node) int {
-	own, inner := 0, 0
+	own := 0
+	inner := 0
 	if n.Kind == unstable.Array {
 		own = 1
 	}
