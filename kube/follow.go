@@ -102,7 +102,8 @@ type object struct {
 func (m ConfigMap) report(o object, report func([]byte, error)) {
 	text, ok := o.BinaryData[m.Key]
 	if s, plain := o.Data[m.Key]; plain {
-		text, ok = []byte(s), true
+		text = []byte(s)
+		ok = true
 	}
 	if !ok {
 		have := slices.Sorted(maps.Keys(o.Data))

@@ -32,7 +32,8 @@ type Pod struct {
 
 // Here returns the pod that this process runs in.
 func Here() (Pod, error) {
-	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
+	host := os.Getenv("KUBERNETES_SERVICE_HOST")
+	port := os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
 		return Pod{}, &Error{"this manager is not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set", ""}
 	}
@@ -42,7 +43,8 @@ func Here() (Pod, error) {
 // file reads a service account file. It is never cached, because the kubelet replaces the token long before it expires.
 func (p Pod) file(name string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(p.Folder, name))
-	if text = bytes.TrimSpace(text); err == nil && len(text) == 0 {
+	text = bytes.TrimSpace(text)
+	if err == nil && len(text) == 0 {
 		err = fmt.Errorf("%s is empty", filepath.Join(p.Folder, name))
 	}
 	if err != nil {
