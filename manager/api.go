@@ -81,13 +81,18 @@ func (m *manager) apiConfig() api.Config {
 		},
 	}
 	if m.certs != nil {
-		conf.CAs, conf.Handshakes = m.certs.CAs, m.certs.Refused
-		conf.Authority, conf.Certificate = authority{m}, m.certificate
+		conf.CAs = m.certs.CAs
+		conf.Handshakes = m.certs.Refused
+		conf.Authority = authority{m}
+		conf.Certificate = m.certificate
 	}
 	if m.local != nil {
-		conf.Local, conf.ResetFinalizer = m.local.status, m.local.update.AllowFinalizer
+		conf.Local = m.local.status
+		conf.ResetFinalizer = m.local.update.AllowFinalizer
 		conf.Dropped = m.local.update.Dropped
-		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
+		conf.Halt = m.local.Halt
+		conf.Command = m.local.Command
+		conf.BeforeRemove = m.control.PassKey
 	}
 	return conf
 }

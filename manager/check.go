@@ -74,7 +74,8 @@ func (v *Verdict) setError(err error) {
 	problem, known := errors.AsType[*action.Problem](err)
 	switch {
 	case known:
-		v.Problem, v.Hint = problem.Text, problem.Hint
+		v.Problem = problem.Text
+		v.Hint = problem.Hint
 	case errors.Is(err, action.ErrRefusedNow):
 		v.Warning = err.Error()
 		v.Hint = `correct its data, or list the refusal under not_yet if it only means "too early"`
@@ -145,7 +146,8 @@ func JobPaths(c *config.Config) (reads, writes []string) {
 		if run := job.Command; run != nil {
 			programs := slices.Concat(run.Run[:1], run.Remove[:min(len(run.Remove), 1)])
 			isBare := func(program string) bool { return !filepath.IsAbs(program) }
-			reads, writes = slices.Concat(reads, slices.DeleteFunc(programs, isBare), run.Read), append(writes, run.Write...)
+			reads = slices.Concat(reads, slices.DeleteFunc(programs, isBare), run.Read)
+			writes = append(writes, run.Write...)
 		}
 	}
 	return reads, writes
@@ -171,15 +173,16 @@ func (v *Verdict) withCommandChecked(ctx context.Context, c *config.Config, job 
 func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) {
 	program, err := jobs.CheckCommand(c, job, all)
 	if err != nil {
-		v.Problem, v.Hint = err.Error(), "fix the problem, or correct [command] in "+job.Spec.ID+".toml"
+		v.Problem = err.Error()
+		v.Hint = "fix the problem, or correct [command] in " + job.Spec.ID + ".toml"
 		return
 	}
 	v.Passed = "it can run " + program
 	for mode, paths := range map[uint32][]string{unix.R_OK: job.Command.Read, unix.W_OK: job.Command.Write} {
 		for _, path := range paths {
 			if err := unix.Access(path, mode); err != nil {
-				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(),
-					"give the manager's user access to that path"
+				v.Warning = "it cannot use " + path + ": " + err.Error()
+				v.Hint = "give the manager's user access to that path"
 			}
 		}
 	}
@@ -195,8 +198,10 @@ func CheckLastResort(ctx context.Context, c *config.Config, blockKeys []string, 
 	apisErr, keyErr := lastresort.New(lastresort.Config{
 		LastResort: c.LastResort, BlockKeys: func() []string { return blockKeys }, Now: now,
 	}).Check(ctx)
-	if v.setError(keyErr); apisErr != nil && v.Hint == "" {
-		v.Warning, v.Hint = apisErr.Error(), "check last_resort.apis and last_resort.chain_id"
+	v.setError(keyErr)
+	if apisErr != nil && v.Hint == "" {
+		v.Warning = apisErr.Error()
+		v.Hint = "check last_resort.apis and last_resort.chain_id"
 	}
 	return v
 }

@@ -22,9 +22,11 @@ func (m *manager) followCPU(ctx context.Context) {
 	var pinned config.CPUs
 	var startedAt time.Time // start time of the process that was pinned
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
-		status, want := m.local.Supervisor.Status(), m.config().Node.CPU
+		status := m.local.Supervisor.Status()
+		want := m.config().Node.CPU
 		if !status.StartedAt.Equal(startedAt) {
-			pinned, startedAt = "", status.StartedAt
+			pinned = ""
+			startedAt = status.StartedAt
 		}
 		if status.State != node.StateRunning || want == pinned {
 			continue

@@ -32,7 +32,8 @@ func (m *manager) newJobs() *jobs.Jobs {
 		Log: m.log.With(logkey.Part, "jobs"), Hold: m.holdHook(), FollowedBy: m.cluster.FollowedBy,
 	}
 	if m.local != nil {
-		conf.Node, conf.BlockKeys = m.local.Client, m.local.BlockKeys
+		conf.Node = m.local.Client
+		conf.BlockKeys = m.local.BlockKeys
 	}
 	return jobs.New(conf)
 }

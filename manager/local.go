@@ -84,7 +84,8 @@ func (l *local) countedPeers() []string {
 
 // status returns the node's and gate's state for the metrics. It takes no lock.
 func (l *local) status() api.Local {
-	lines, process := l.Pipeline.Stats(), l.Supervisor.Status()
+	lines := l.Pipeline.Stats()
+	process := l.Supervisor.Status()
 	v, _ := l.Monitor.View()
 	status := api.Local{
 		Node: &api.LocalNode{

@@ -275,10 +275,12 @@ func (m *manager) record() fsm.Member {
 		record.Reader, record.Firehose = true, c.ReaderAddr()
 	}
 	if c.HasNode() {
-		record.P2P, record.Relay = c.P2PAddr(), c.Cluster.NoProducer && !c.Manager.Reader
+		record.P2P = c.P2PAddr()
+		record.Relay = c.Cluster.NoProducer && !c.Manager.Reader
 	}
 	if c.MaySign() {
-		record.Fence, record.Producers = c.Node.Fence, c.Node.Producers
+		record.Fence = c.Node.Fence
+		record.Producers = c.Node.Producers
 	}
 	return record
 }
@@ -332,7 +334,9 @@ func (m *manager) startNode(context.Context) error {
 	if m.local == nil {
 		return nil
 	}
-	m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
+	m.local.Saw = m.control.Saw
+	m.local.Mismatch = m.control.Mismatch
+	m.local.Heard = m.control.Heard
 	m.local.StopDelay = m.stopDelay
 	m.local.BeforeHalt(m.transferOwnKey)
 	m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + nodeStopMargin }, m.runNode)
@@ -348,7 +352,8 @@ func (m *manager) openOperations(context.Context) (err error) {
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()
-		conf.Updater, conf.BeforeStop = m.local.update, m.beforeNodeOutage
+		conf.Updater = m.local.update
+		conf.BeforeStop = m.beforeNodeOutage
 		conf.Backups = agreedRetention{m.local.backup, m}
 	}
 	if m.operations, err = wiring.NewOperations(conf); err != nil {
@@ -460,7 +465,7 @@ func checkAdvertised(addr string) error {
 	if err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
 		return hint.With(fmt.Errorf("%w: %s", errNoAdvertise, addr), "set manager.advertise")
 	}
 	return nil

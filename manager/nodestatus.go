@@ -58,7 +58,8 @@ func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[strin
 
 // checkProgram reports a nodeos binary that was replaced while the node was running.
 func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
-	path, differs := m.local.Supervisor.Replaced(), m.local.update.Stability().Replaced
+	path := m.local.Supervisor.Replaced()
+	differs := m.local.update.Stability().Replaced
 	if path == "" && !differs {
 		return
 	}

@@ -184,7 +184,8 @@ func publicAddresses(
 		return control.CompareBool(a == state.Lease.Holder, b == state.Lease.Holder)
 	})
 	for _, id := range ids {
-		theirs, address := members[id].Report.Offer, configured[id]
+		theirs := members[id].Report.Offer
+		address := configured[id]
 		if u, err := url.Parse(state.Members[id].API); address == "" && err == nil && u.Hostname() != "" {
 			address = net.JoinHostPort(u.Hostname(), strconv.Itoa(int(cmp.Or(theirs, own).Port)))
 		}

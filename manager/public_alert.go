@@ -52,7 +52,8 @@ func (l *rejectionLog) recent() (total uint64, causes []string) {
 	}
 	for _, o := range overloadOutcomes {
 		if n := samples[len(samples)-1][o.outcome] - samples[0][o.outcome]; n > 0 {
-			total, causes = total+n, append(causes, fmt.Sprintf("%d %s", n, o.text))
+			total += n
+			causes = append(causes, fmt.Sprintf("%d %s", n, o.text))
 		}
 	}
 	return total, causes

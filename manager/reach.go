@@ -65,7 +65,7 @@ func (m *manager) reachFeature() feature {
 func (m *manager) unreachableMembers(ctx context.Context, failures map[string]int) (ids []string) {
 	s, _ := m.cluster.View()
 	for _, id := range s.MemberIDs() {
-		if id == m.cfg.Manager.ID || m.cluster.Peers()[id].Alive && m.cluster.Reaches(ctx, id) {
+		if id == m.cfg.Manager.ID || (m.cluster.Peers()[id].Alive && m.cluster.Reaches(ctx, id)) {
 			delete(failures, id)
 		} else if failures[id]++; failures[id] > 1 {
 			ids = append(ids, id)
@@ -113,7 +113,8 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 		return nil
 	}
 	s, _ := m.cluster.View()
-	peers, gossip := m.cluster.Peers(), m.cluster.Nodes()
+	peers := m.cluster.Peers()
+	gossip := m.cluster.Nodes()
 	names := m.local.peers.knownNames()
 	var others []memberAddress
 	for _, id := range s.MemberIDs() {

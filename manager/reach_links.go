@@ -64,7 +64,8 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 		} else if w.replaced == nil {
 			w.replaced = w.answers
 		}
-		w.started, w.fullAt = in.started, time.Time{}
+		w.started = in.started
+		w.fullAt = time.Time{}
 	}
 	w.answers = answers
 
@@ -72,7 +73,8 @@ func (w *linkWatch) sample(in linkInput) *health.Links {
 	all := slices.Collect(maps.Values(answers))
 	w.hasDialed = w.hasDialed || slices.Contains(all, byOutsider)
 	links.Unanswered = links.Incoming && (w.hasDialed || slices.Contains(all, byNobody))
-	if links.Misdialed = misdialedAddress(w.replaced, answers); links.Misdialed == "" {
+	links.Misdialed = misdialedAddress(w.replaced, answers)
+	if links.Misdialed == "" {
 		w.replaced = nil
 	}
 	clients, limit := in.clients()
@@ -187,7 +189,7 @@ func (a memberAddress) matches(c node.Connection) bool {
 	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
 	_, port, _ := options.SplitEndpoint(c.Address())
 	return options.HostPort(c.Address()) == a.p2p || addressTag(options.HostPort(announced)) == a.announced ||
-		a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port)
+		(a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port))
 }
 
 func (a memberAddress) onHost(c node.Connection) bool {
@@ -198,7 +200,9 @@ func (a memberAddress) onHost(c node.Connection) bool {
 // classifyLinks separates members' nodes from outside peers. Incoming outside peers count only if there are no outgoing
 // ones.
 func classifyLinks(connections []node.Connection, others []memberAddress) *health.Links {
-	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
+	members := map[string]bool{}
+	hosts := map[string]bool{}
+	outside := map[uint32]bool{}
 	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })
 	var dialed, incoming []node.Connection
 	for _, c := range connections {

@@ -48,7 +48,8 @@ const maxClockSkew = 2 * time.Second
 // Check returns why the cluster cannot continue without the lost members, or nil. Every other member must be listed as
 // lost, so that exactly one survives.
 func (r *Recovery) Check(lost []string) error {
-	f, self := r.Found(), r.cfg.Manager.ID
+	f := r.Found()
+	self := r.cfg.Manager.ID
 	known := f.Members()
 	var unlisted []string
 	for _, id := range known {

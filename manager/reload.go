@@ -122,7 +122,8 @@ func (r *reloader) reload() error {
 	if len(pending) > 0 && next.Check() != nil { // the change depends on keys that need a restart
 		next = old
 	}
-	live, node := old.Changes(next, config.Live), old.Changes(next, config.AtNode)
+	live := old.Changes(next, config.Live)
+	node := old.Changes(next, config.AtNode)
 	pending = append(pending, slices.Concat(next.Changes(file, config.Live), next.Changes(file, config.AtNode))...)
 	r.current.Store(next)
 	if len(live) > 0 {
@@ -164,7 +165,8 @@ func (r *reloader) reportMissing() {
 	if text == r.missing {
 		return
 	}
-	if r.missing = text; text == "" {
+	r.missing = text
+	if text == "" {
 		r.log.Info("operations on backups find what the configuration names")
 		return
 	}

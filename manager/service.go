@@ -67,7 +67,9 @@ func (m *manager) serviceFeature() feature {
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
 	m.service.offer.Store(&offer.Offer{}) // nil would look like an older release, which may have clients
 	if m.hasClients() {
-		f.Stage, f.CloseTime, f.Open = afterNode, time.Second, m.openService
+		f.Stage = afterNode
+		f.CloseTime = time.Second
+		f.Open = m.openService
 	}
 	if m.record().Relay {
 		f.Run = m.followReturn
@@ -201,7 +203,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 		answers = w.service.public().Metrics().Requests["node"]
 	}
 	in.Stuck, in.Mute = w.stalls.sample(view, answers, in.Now)
-	answered := view.Running || view.Stuck && view.HeadAt.After(st.StartedAt)
+	answered := view.Running || (view.Stuck && view.HeadAt.After(st.StartedAt))
 	if answered { // otherwise the head is from an earlier process
 		in.Node.Head = view.Head
 	}

@@ -39,7 +39,8 @@ func (r *offerReader) read(
 		number, _ := strconv.ParseUint(port, 10, 16) // the configuration was validated
 		o.Port, o.Paths = uint16(number), offer.HashPaths(c.PublicAPI.Paths)
 	}
-	if o.FirstBlock = view.Earliest; o.FirstBlock == 0 && kept.Kinds&nodehistory.BlockLog != 0 {
+	o.FirstBlock = view.Earliest
+	if o.FirstBlock == 0 && kept.Kinds&nodehistory.BlockLog != 0 {
 		o.FirstBlock = 1
 	}
 	return &o

@@ -28,7 +28,8 @@ type reconnectWatch struct {
 func (w *reconnectWatch) interrupt(halted bool) {
 	w.lastTick = time.Time{}
 	if halted || w.returned {
-		w.served, w.returned = 0, false
+		w.served = 0
+		w.returned = false
 	}
 }
 
@@ -42,7 +43,7 @@ func (w *reconnectWatch) tick(now time.Time) {
 
 // observe records the node's current peers, and reports whether they have reconnected or had time to.
 func (w *reconnectWatch) observe(now time.Time, connected []string, err error) bool {
-	w.returned = w.returned || w.served >= peerReconnectTimeout || err == nil && w.allReconnected(connected)
+	w.returned = w.returned || w.served >= peerReconnectTimeout || (err == nil && w.allReconnected(connected))
 	switch {
 	case w.returned && err != nil:
 		w.lastSeen = nil

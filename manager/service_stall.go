@@ -29,7 +29,8 @@ func (s *stallWatch) sample(view *node.View, answers uint64, now time.Time) (stu
 		}
 	}
 	if view.Running || answers != s.answers {
-		s.answeredAt, s.answers = now, answers
+		s.answeredAt = now
+		s.answers = answers
 	}
 	stuck = now.Sub(s.workedAt)
 	return stuck, min(stuck, now.Sub(s.answeredAt))

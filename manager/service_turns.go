@@ -52,7 +52,7 @@ func (m *manager) announcesNodeStop() bool {
 // whether it did. It does not wait for another relay's peers to reconnect, because the service manager could time out
 // and kill the node.
 func (m *manager) startDraining(ctx context.Context) bool {
-	mustDrain := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
+	mustDrain := !m.hasClients() || (m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode())
 	v := m.service.verdict.Load()
 	for began := time.Now(); v.Covered && !v.Settled && time.Since(began) < serving.SettleTime; {
 		if clock.Sleep(ctx, serviceInterval) != nil {

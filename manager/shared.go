@@ -76,11 +76,13 @@ func (p *credentialProbe) digestToReport(
 	ctx context.Context, own sharedconf.Digest, others []sharedconf.Digest, now time.Time,
 ) sharedconf.Digest {
 	refused := p.refused.Load() == uint32(own)
-	if !own.IsHash() || !refused && !slices.ContainsFunc(others, func(d sharedconf.Digest) bool { return d != own }) {
+	if !own.IsHash() || (!refused && !slices.ContainsFunc(others, func(d sharedconf.Digest) bool { return d != own })) {
 		return own
 	}
 	if digests := append(slices.Clone(others), own); !slices.Equal(digests, p.digests) {
-		p.digests, p.tries, p.next = digests, 0, now
+		p.digests = digests
+		p.tries = 0
+		p.next = now
 	}
 	if !now.Before(p.next) {
 		const triesPerInterval = 5

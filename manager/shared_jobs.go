@@ -44,7 +44,8 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 	for _, job := range jobs {
 		for _, file := range spec.KeyFiles(job) {
 			key, err := fields.ReadSecret(spec.Path(dir, file))
-			keys, complete = append(keys, key), complete && err == nil
+			keys = append(keys, key)
+			complete = complete && err == nil
 		}
 		i := slices.IndexFunc(files, func(f spec.Job) bool { return f.Spec.ID == job.ID })
 		if i < 0 {
@@ -55,7 +56,8 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 		if paths := scriptsOf(files[i], dir); len(paths) > 0 {
 			text, err := fields.ReadProgram(paths[0])
 			isProgram := paths[0] == files[i].Command.Run[0] // an argument need not be a file
-			scripts, complete = append(scripts, text), complete && (err == nil || !isProgram)
+			scripts = append(scripts, text)
+			complete = complete && (err == nil || !isProgram)
 		}
 	}
 	if !complete {
@@ -134,7 +136,7 @@ func SharedJobFiles(c *config.Config) (paths []string, err error) {
 		case entry.IsDir() && strings.HasPrefix(entry.Name(), "."):
 			return fs.SkipDir
 		}
-		wanted := slices.Contains(needed, path) || !strings.HasPrefix(entry.Name(), ".") && !isUnder(path, local...)
+		wanted := slices.Contains(needed, path) || (!strings.HasPrefix(entry.Name(), ".") && !isUnder(path, local...))
 		if info, err := os.Stat(path); wanted && err == nil && info.Mode().IsRegular() {
 			paths = append(paths, path)
 		}

@@ -42,7 +42,8 @@ const firstVersionWithSummary = 10
 // last report. If there is none, another member must confirm the rules. That suffices, so that a dead host cannot cause
 // the store to fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
-	anyUnreported, confirmed := false, false
+	anyUnreported := false
+	confirmed := false
 	for _, p := range others {
 		switch r := p.Report.Reach; {
 		case r != nil && r.Settings != nil:

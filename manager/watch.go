@@ -35,7 +35,8 @@ func (m *manager) watchdogFeature() feature {
 			c.Watch = func() health.Watch { return m.withRetainedData(seen()) }
 		},
 		Expose: func(c *api.Config, g *guard) {
-			local, disks := c.Local, guarded(g, dog().Disks)
+			local := c.Local
+			disks := guarded(g, dog().Disks)
 			c.Local = func() api.Local { return withDisks(local(), disks()) }
 		},
 	}
