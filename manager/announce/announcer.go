@@ -117,7 +117,8 @@ type loop struct {
 }
 
 func (l *loop) tick(ctx context.Context) {
-	now, c := l.cfg.Now(), l.cfg.Settings()
+	now := l.cfg.Now()
+	c := l.cfg.Settings()
 	removed := l.cfg.Removed != nil && l.cfg.Removed() // the others ignore it, so nobody would resolve its alerts
 	if !c.Notify.Active() || removed {
 		clear(l.receivers)
@@ -257,7 +258,8 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 		events[i] = n.event
 		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
 	}
-	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped), r.send
+	m := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped)
+	send := r.send
 	if l.cfg.Snapshot != nil {
 		s := l.cfg.Snapshot()
 		m.Production = shorten(headline(s, l.alerts(), saysStill(m, s)), maxHeadline)
@@ -276,7 +278,8 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 }
 
 func (l *loop) finish(res result) {
-	now, r := l.cfg.Now(), res.to
+	now := l.cfg.Now()
+	r := res.to
 	r.done(res, now)
 	if res.err != nil {
 		l.counts.Add(countFailed, 1)

@@ -57,7 +57,8 @@ func (a *trackedAlert) asSent() wire.Alert {
 
 // begin adds an alert's start to the list.
 func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
-	a.beginAdded, a.WasDue = true, true
+	a.beginAdded = true
+	a.WasDue = true
 	sent := a.asSent()
 	p.list = append(p.list, notification{a.event(Begins, cause), a.key, entry{Alert: &sent, Cause: cause}, since})
 	return &p.list[len(p.list)-1].event
@@ -121,7 +122,7 @@ func (p *plan) addBegins() {
 			a.suppressedAt = now
 		case a.BeginSent: // it has outlasted its cause, and becomes a separate incident
 			p.begin(a, "", since)
-		case !a.Gone.IsZero() && (!a.isOneOff() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
+		case !a.Gone.IsZero() && (!a.isOneOff() || (a.isTooBrief(p.in) && !p.log[a.key].Unsure)):
 		case alert.Of(a.Alert.Code).Routine && a.isOneOff() && p.followsFailover(a):
 			p.log.put(a.key, entry{Alert: new(a.Alert)}, now) // the failover's message covers the missed slots
 		case p.suppresses(a, p.causesFor(a), now):
@@ -194,9 +195,9 @@ func (p *plan) addEnds(sending bool) {
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
 		switch {
 		case a.endAdded:
-		case !logged && (causes[a] != nil || (partOfFailover || !a.suppressedAt.IsZero()) && !p.isHolderBack(a)):
+		case !logged && (causes[a] != nil || ((partOfFailover || !a.suppressedAt.IsZero()) && !p.isHolderBack(a))):
 			a.Closed = true // the message about its cause is enough
-		case !isDue || !logged && a.isTooBrief(p.in):
+		case !isDue || (!logged && a.isTooBrief(p.in)):
 		case a.isOneOff():
 			if a.BeginSent {
 				p.log.put(a.key, entry{}, now)

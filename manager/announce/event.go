@@ -109,7 +109,8 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 	for i, e := range events {
 		if e.State == Begins && slices.ContainsFunc(events[i:], e.isEndedBy) {
 			e.Text = "earlier: " + e.Text
-			e.Hint, e.Link = "", ""
+			e.Hint = ""
+			e.Link = ""
 		} else if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
@@ -135,7 +136,8 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 	}
 	room := maxText - len([]rune(footer)) - len("\nand more: roundtable status")
 	for _, line := range lines {
-		if room -= len([]rune(line)) + 1; room < 0 {
+		room -= len([]rune(line)) + 1
+		if room < 0 {
 			m.Text += "and more: roundtable status\n"
 			break
 		}
@@ -147,11 +149,13 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 
 // worstFirst gives each event a key, and sorts them. The starts and ends of one alert stay in order.
 func worstFirst(events []Event) []Event {
-	sorted, byKey := slices.Clone(events), map[string][]Event{}
+	sorted := slices.Clone(events)
+	byKey := map[string][]Event{}
 	for i := range sorted {
 		e := &sorted[i]
 		if e.Key == "" {
-			e.Key, e.Once = strings.Join([]string{e.Code, e.Member, e.Since}, "/"), e.State == Happened || e.State == Trial
+			e.Key = strings.Join([]string{e.Code, e.Member, e.Since}, "/")
+			e.Once = e.State == Happened || e.State == Trial
 		}
 		byKey[e.Key] = append(byKey[e.Key], *e)
 	}

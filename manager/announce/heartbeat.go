@@ -97,7 +97,8 @@ func (h *Heartbeat) Run(ctx context.Context, snapshot func() *status.Snapshot) {
 
 // due reports whether it is this member's turn to call.
 func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
-	now, delay := time.Now(), time.Duration(0)
+	now := time.Now()
+	delay := time.Duration(0)
 	for id, p := range s.Peers {
 		r := p.Report.Heartbeat
 		if id == s.Self || !p.Alive || !r.On {
@@ -121,14 +122,15 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 		return late
 	}
 	// After a failure, retry even while another member succeeds, or this member's alert would never clear.
-	return now.Sub(own.tried) >= interval || late && now.Sub(own.tried) >= heartbeatRetry
+	return now.Sub(own.tried) >= interval || (late && now.Sub(own.tried) >= heartbeatRetry)
 }
 
 // allowed reports whether the cluster is producing and could report a failure, and logs when that changes.
 func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 	ok, problem := s.Vitals()
 	if ok && nobodyDelivers(s.State.MemberIDs(), s.Peers) {
-		ok, problem = false, "no member can deliver notifications"
+		ok = false
+		problem = "no member can deliver notifications"
 	}
 	if !ok {
 		h.unhealthyAt = time.Now()
@@ -138,7 +140,8 @@ func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 		if h.logged {
 			h.log.Info("heartbeat resumed")
 		}
-		h.withheldAt, h.logged = time.Time{}, false
+		h.withheldAt = time.Time{}
+		h.logged = false
 	case h.withheldAt.IsZero():
 		h.withheldAt = time.Now()
 	case !h.logged && time.Since(h.withheldAt) >= withheldAfter:
@@ -149,7 +152,8 @@ func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 }
 
 func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
-	before, started := h.own.Load(), time.Now()
+	before := h.own.Load()
+	started := time.Now()
 	answer, err := h.call(ctx, n)
 	switch {
 	case ctx.Err() != nil:

@@ -33,7 +33,7 @@ type cursor struct {
 
 // before reports whether c precedes o in either field, since either can go back: the index after a VM snapshot restore,
 // the time after a clock change.
-func (c cursor) before(o cursor) bool { return c.Index < o.Index || c.At != 0 && c.At < o.At }
+func (c cursor) before(o cursor) bool { return c.Index < o.Index || (c.At != 0 && c.At < o.At) }
 
 // historyEvent is a history line not yet logged as sent.
 type historyEvent struct {
@@ -86,7 +86,8 @@ func (t *tracker) readHistory(in input) {
 		return logged && !sent.Line.before(h.Line)
 	})
 	if extra := len(t.pending) - maxPending; extra > 0 && !in.startingUp {
-		t.pending, t.dropped = t.pending[extra:], t.dropped+uint64(extra)
+		t.pending = t.pending[extra:]
+		t.dropped += uint64(extra)
 	}
 	t.presumeQuorumAlert(in)
 }
@@ -98,16 +99,19 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	}
 	event, lost := eventOf(e)
 	if e.Kind == "lease.released" && in.yielded { // the operator requested it
-		event.Severity, lost = wire.Info, ""
+		event.Severity = wire.Info
+		lost = ""
 	}
 	h := &historyEvent{event, line, in.now, lost != ""}
 	if h.IsLoss {
 		soonAfter := lost != t.failedMember && at.Sub(t.failoverAt) < lossQuiet
-		if h.DueAt = in.now.Add(t.lossDelay(at, in.now)); soonAfter {
+		h.DueAt = in.now.Add(t.lossDelay(at, in.now))
+		if soonAfter {
 			h.DueAt = h.DueAt.Add(lossQuiet)
 		}
 		if in.now.Sub(at) < failoverWindow {
-			t.failoverAt, t.failedMember = at, lost
+			t.failoverAt = at
+			t.failedMember = lost
 		}
 	}
 	if isQuorumOutage(e) {
@@ -116,7 +120,7 @@ func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	if e.Kind == fsm.QuorumLost && t.hasCursor {
 		t.quorumLost = &e
 	}
-	if t.hasCursor && (t.filter.wants(e.Kind) || h.IsLoss && atLeast(event.Severity, t.filter.severity)) {
+	if t.hasCursor && (t.filter.wants(e.Kind) || (h.IsLoss && atLeast(event.Severity, t.filter.severity))) {
 		t.pending = append(t.pending, h)
 	}
 }
@@ -151,7 +155,8 @@ func (p *plan) addHistory() {
 			h.DueAt = latest(h.DueAt, p.in.now)
 		}
 		code := h.Event.Code
-		if held[code] = held[code] || h.IsLoss && outage || p.in.now.Before(h.DueAt); !held[code] {
+		held[code] = held[code] || (h.IsLoss && outage) || p.in.now.Before(h.DueAt)
+		if !held[code] {
 			p.list = append(p.list, notification{h.Event, historyPrefix + code, entry{Line: h.Line}, h.DueAt})
 		}
 	}
@@ -169,7 +174,8 @@ func (e *Event) takeTimesFrom(history []fsm.Event) {
 	var since, until int64
 	for _, line := range history {
 		if kind != "" && line.Kind == kind && line.Since <= ended.UnixMilli() && line.Until >= began.UnixMilli() {
-			since, until = cmp.Or(since, line.Since), line.Until
+			since = cmp.Or(since, line.Since)
+			until = line.Until
 		}
 	}
 	// A lost quorum may be only a small part of a period without a holder.
@@ -204,6 +210,7 @@ func eventOf(e fsm.Event) (event Event, lost string) {
 		return event, ""
 	}
 	event.Severity, event.Member = wire.Warning, sanitize(lost)
-	event.Hint, event.Link = "roundtable status", "how-it-works.md#what-happens-when-something-fails"
+	event.Hint = "roundtable status"
+	event.Link = "how-it-works.md#what-happens-when-something-fails"
 	return event, lost
 }

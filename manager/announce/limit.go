@@ -16,7 +16,8 @@ func mostUrgent(list []notification) []notification {
 		return list
 	}
 	var keys []string
-	byKey, urgency := map[string][]notification{}, map[string]int{}
+	byKey := map[string][]notification{}
+	urgency := map[string]int{}
 	for _, n := range list {
 		if byKey[n.key] == nil {
 			keys = append(keys, n.key)
@@ -28,7 +29,8 @@ func mostUrgent(list []notification) []notification {
 	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(urgency[a], urgency[b]) })
 	var chosen []notification
 	for _, key := range keys {
-		group, room := byKey[key], maxEvents-len(chosen)
+		group := byKey[key]
+		room := maxEvents - len(chosen)
 		isAlert := group[0].event.State != Happened
 		if isAlert && len(group) > room {
 			break

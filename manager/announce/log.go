@@ -55,8 +55,8 @@ func (l sentLog) put(key string, e entry, now time.Time) {
 func (l sentLog) merge(other sentLog, now time.Time) {
 	for key, e := range other {
 		own, known := l[key]
-		later := e.At > own.At || e.At == own.At && own.Unsure && !e.Unsure
-		if !later || !known && len(l) >= maxEntries {
+		later := e.At > own.At || (e.At == own.At && own.Unsure && !e.Unsure)
+		if !later || (!known && len(l) >= maxEntries) {
 			continue
 		}
 		e.Tried = time.Time{}

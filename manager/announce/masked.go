@@ -57,7 +57,7 @@ func isDisproved(sent wire.Alert, in input) bool {
 
 // mayBeOpen reports whether any member may have sent a firing notification for the alert, but no resolved notification.
 func (t *tracker) mayBeOpen(a *trackedAlert) bool {
-	return t.log[a.key].Alert != nil || a.WasDue && !a.Closed
+	return t.log[a.key].Alert != nil || (a.WasDue && !a.Closed)
 }
 
 // isDowngraded reports whether a sent alert is still active, but below the notification threshold. That happens during
@@ -80,8 +80,8 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)
 		stillSilent := gone.Code == wire.AlertHolderSilent && a.Code == wire.AlertMemberDown && a.Member == gone.Member
-		ongoing := stillSilent || t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
-		return ongoing || (t.Outage || t.Silence && !alert.Of(gone.Code).FromChain) && alert.Explains(a, gone)
+		ongoing := stillSilent || (t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a))
+		return ongoing || ((t.Outage || (t.Silence && !alert.Of(gone.Code).FromChain)) && alert.Explains(a, gone))
 	})
 }
 
@@ -103,7 +103,8 @@ func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause 
 		if i < 0 {
 			break
 		}
-		cause, effect = among[i], among[i]
+		cause = among[i]
+		effect = among[i]
 	}
 	return cause
 }

@@ -61,7 +61,8 @@ func headline(s *status.Snapshot, alerts []wire.Alert, still bool) string {
 	case standing != "" && !s.NoProducer():
 		return productionUnknown
 	}
-	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
+	holder := s.State.Lease.Holder
+	schedule := s.State.Round.Schedule
 	byStart := func(a, b wire.Window) int { return cmp.Compare(a.First, b.First) }
 	window := slices.MaxFunc(append([]wire.Window{{}}, s.Round().Windows...), byStart) // the latest, if any
 	missed := window.Missed > 0 && window.Signed == 0

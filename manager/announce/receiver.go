@@ -41,7 +41,8 @@ func (r *receiver) checkFile(c *config.Config, now time.Time) {
 	if now.Sub(r.checkedAt) < checkInterval {
 		return
 	}
-	own, file := *c, c.Notify.OnEvent
+	own := *c
+	file := c.Notify.OnEvent
 	own.Notify = config.Notify{OnEvent: file}
 	if r.name == webhook {
 		file = c.Notify.WebhookFile
@@ -87,7 +88,8 @@ func (r *receiver) done(res result, now time.Time) {
 	if res.err == nil && r.problem != nil {
 		r.tracker.log.put(recoveryKey, entry{}, now)
 	}
-	r.busy, r.problem = false, res.err
+	r.busy = false
+	r.problem = res.err
 	if res.err == nil {
 		r.failures = 0
 		r.tracker.dropped -= min(r.tracker.dropped, res.dropped)
@@ -95,7 +97,8 @@ func (r *receiver) done(res result, now time.Time) {
 		return
 	}
 	r.failures++
-	r.failedAt, r.retryAfter = now, 0
+	r.failedAt = now
+	r.retryAfter = 0
 	var postErr *postError
 	if errors.As(res.err, &postErr) {
 		r.retryAfter = postErr.retryAfter

@@ -75,8 +75,9 @@ func (p *plan) addRepeats() {
 // correctionDue reports whether an open critical alert must be resent to say that production is down, and when that
 // became due.
 func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
-	last, outage := p.log[productionKey], claimsOutage(a.Alert)
-	if p.production == producing || !outage && (p.production == unknown || p.in.yielded) {
+	last := p.log[productionKey]
+	outage := claimsOutage(a.Alert)
+	if p.production == producing || (!outage && (p.production == unknown || p.in.yielded)) {
 		return since, false
 	}
 	if p.views.agreeOnProducing() { // this member cannot tell, but another can

@@ -51,7 +51,8 @@ func restore(name string, s savedState, now time.Time) *receiver {
 		t.log[key] = e
 	}
 	if s.History != nil && now.Sub(s.Time) < maxAbsence {
-		t.cursor, t.hasCursor = *s.History, true
+		t.cursor = *s.History
+		t.hasCursor = true
 	}
 	for _, a := range s.Alerts {
 		if a == nil {
@@ -60,7 +61,8 @@ func restore(name string, s savedState, now time.Time) *receiver {
 		a.Began = notAfter(a.Began, now)
 		a.Gone = notAfter(a.Gone, now)
 		a.key = keyOf(a.Alert) // an older version's key may differ
-		if t.alerts[a.key] = a; s.Log == nil && a.BeginSent && !a.Closed {
+		t.alerts[a.key] = a
+		if s.Log == nil && a.BeginSent && !a.Closed {
 			t.log.put(a.key, entry{Alert: new(a.Alert)}, a.Began)
 		}
 	}

@@ -101,7 +101,7 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 // time to learn of a success.
 func (s senders) isTurn(now time.Time, length time.Duration) bool {
 	elapsed := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.rank)*length
-	return s.count == 0 || elapsed >= 0 && elapsed < length/2
+	return s.count == 0 || (elapsed >= 0 && elapsed < length/2)
 }
 
 // isTurn reports whether this member may send what all would otherwise send at once. A member never waits for two kinds

@@ -97,7 +97,8 @@ func (t *tracker) update(in input) []notification {
 	}
 	t.log.prune(in.now)
 	if in.production != t.production {
-		t.production, t.productionSince = in.production, in.now
+		t.production = in.production
+		t.productionSince = in.now
 	}
 	t.readHistory(in)
 	t.readAlerts(in)
@@ -129,10 +130,11 @@ func (t *tracker) readAlerts(in input) {
 		}
 		t.followSeverity(a, observed[key], in)
 		a.readLog(t.log[key], isObserved, in.now)
-		if active || a.Gone.IsZero() && t.mayBeOpen(a) && mayPersist(a.Alert, in) {
+		if active || (a.Gone.IsZero() && t.mayBeOpen(a) && mayPersist(a.Alert, in)) {
 			continue
 		}
-		if a.Gone = cmp.Or(a.Gone, in.now); t.log[key].Alert == nil && a.mayForget(in) {
+		a.Gone = cmp.Or(a.Gone, in.now)
+		if t.log[key].Alert == nil && a.mayForget(in) {
 			delete(t.alerts, key)
 		}
 	}
@@ -171,11 +173,13 @@ func (t *tracker) observe(current wire.Alert, in input) (_ *trackedAlert, severi
 		a.downgradedAt = cmp.Or(a.downgradedAt, in.now)
 		current.Severity = t.keptSeverity(a)
 	} else {
-		a.downgradedAt, a.seenAt = time.Time{}, in.now
+		a.downgradedAt = time.Time{}
+		a.seenAt = in.now
 	}
 	severity = current.Severity
 	if severity == wire.Critical && a.Alert.Severity != wire.Critical { // escalating restarts the minimum age
-		a.Began, a.suppressedAt = in.now, time.Time{}
+		a.Began = in.now
+		a.suppressedAt = time.Time{}
 	}
 	if t.log[key].isCritical() { // until its easing is sent
 		current.Severity = wire.Critical
@@ -201,27 +205,31 @@ func (t *tracker) markActive(a *trackedAlert, now time.Time) {
 		e.Unsure = true
 		t.log.put(a.key, e, now)
 	}
-	if a.Closed || a.BeginSent && endWasDue {
+	if a.Closed || (a.BeginSent && endWasDue) {
 		a.restart(now)
 	}
-	a.Gone, a.activeSince = time.Time{}, now
+	a.Gone = time.Time{}
+	a.activeSince = now
 	a.wasCritical = false
 	a.Recurrences++
 }
 
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
-	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
-	case observed && (resolved || a.BeginSent && e.Unsure): // we missed its end, or a peer is sending the end
+	switch resolved := e.Alert == nil && ((a.BeginSent && !a.Closed) || e.Time.After(a.Began)); {
+	case observed && (resolved || (a.BeginSent && e.Unsure)): // we missed its end, or a peer is sending the end
 		a.restart(now)
 	case resolved:
 		a.Closed = true
 	case e.Alert != nil && a.Closed: // this member missed its recurrence
 		a.restart(now)
-		a.Alert, a.Gone = *e.Alert, time.Time{}
+		a.Alert = *e.Alert
+		a.Gone = time.Time{}
 		a.Recurrences++
 	}
 	escalated := observed && a.Alert.Severity == wire.Critical && e.isOpen() && e.Alert.Severity != wire.Critical
-	a.BeginSent, a.beginAdded, a.endAdded = e.isOpen() && !escalated, false, false
+	a.BeginSent = e.isOpen() && !escalated
+	a.beginAdded = false
+	a.endAdded = false
 }
 
 // mayForget reports whether an inactive alert that is not open at the receiver can be dropped.
@@ -240,7 +248,7 @@ func (a *trackedAlert) isTooBrief(in input) bool { return a.Gone.Sub(a.Began) < 
 
 // minAge is how long the alert must last to be sent.
 func (a *trackedAlert) minAge(in input) time.Duration {
-	if t := alert.Of(a.Alert.Code); t.Chore && a.Alert.Severity != wire.Critical || t.ChoreIfYielded && in.yielded {
+	if t := alert.Of(a.Alert.Code); (t.Chore && a.Alert.Severity != wire.Critical) || (t.ChoreIfYielded && in.yielded) {
 		return alert.ChoreTime
 	}
 	return minAlertAge
@@ -271,8 +279,12 @@ func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginAdded }
 
 // restart makes the alert a new incident.
 func (a *trackedAlert) restart(now time.Time) {
-	a.Began, a.suppressedAt, a.Alert.Since = now, time.Time{}, ""
-	a.BeginSent, a.Closed, a.WasDue = false, false, false
+	a.Began = now
+	a.suppressedAt = time.Time{}
+	a.Alert.Since = ""
+	a.BeginSent = false
+	a.Closed = false
+	a.WasDue = false
 }
 
 // isOneOff reports whether the alert describes a past event. Such an alert times out, and its end is not sent.
