@@ -181,7 +181,8 @@ func (s *service) explain(q lookupQuery, info node.Info, err error) error {
 	case !errors.Is(err, errAfterHead):
 		return s.unavailable(err)
 	case q.at.After(s.now()):
-		e.Message, e.Hint = asked+" is in the future", "a time without a zone is UTC"
+		e.Message = asked + " is in the future"
+		e.Hint = "a time without a zone is UTC"
 		if num := s.estimate(q.at, info); num != 0 {
 			e.Message += fmt.Sprintf(": the estimate is block %d, if the chain misses no slot", num)
 			e.Hint = "to get the estimate as the result, add --estimate (API: estimate=true); " + e.Hint

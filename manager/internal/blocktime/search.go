@@ -108,11 +108,13 @@ func narrow(ctx context.Context, blocks Blocks, low, high node.BlockInfo, slot c
 			return Found{Block: low, Next: &high}, nil
 		}
 		// first, last and step are offsets from low.
-		first, last := max(1, ahead-(slots-numbers)), min(ahead, numbers-1)
+		first := max(1, ahead-(slots-numbers))
+		last := min(ahead, numbers-1)
 		step := (first + last) / 2
 		if candidates := last - first + 1; before == 0 || candidates <= before/2 {
 			interpolated := int64(float64(ahead)*float64(numbers)/float64(slots) + 0.5)
-			step, before = min(max(interpolated, first), last), candidates
+			step = min(max(interpolated, first), last)
+			before = candidates
 		} else {
 			before = 0
 		}
