@@ -147,7 +147,8 @@ func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 func (j *Jobs) Extension(c api.Config) api.Extension {
 	routes := jobapi.Config{Logs: j.logs}
 	if j.actions != nil {
-		routes.Check, routes.SpanOfDoubt = j.actions.Check, j.actions.SpanOfDoubt
+		routes.Check = j.actions.Check
+		routes.SpanOfDoubt = j.actions.SpanOfDoubt
 	}
 	return api.Extension{
 		Name: "jobs", Routes: jobapi.Routes(c, routes),
