@@ -39,7 +39,8 @@ func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 		if err != nil {
 			return d, err
 		}
-		if d.types = append(d.types, dataType); spec.Data == "" {
+		d.types = append(d.types, dataType)
+		if spec.Data == "" {
 			d.missingData = append(d.missingData, i)
 		}
 	}
@@ -131,7 +132,8 @@ func requestedEnding(value []byte) (ending, bool) {
 // encode returns the packed actions. An action whose data has not been supplied yet is left empty.
 func (d draft) encode() ([]tx.Action, error) {
 	var actions []tx.Action
-	size, room := 0, maxDataBytes+actionSize+permissionSize
+	size := 0
+	room := maxDataBytes + actionSize + permissionSize
 	for i, spec := range d.specs {
 		a := tx.Action{Account: tx.Name(spec.Account), Name: tx.Name(spec.Name)}
 		for _, s := range spec.Signers() {
@@ -146,7 +148,9 @@ func (d draft) encode() ([]tx.Action, error) {
 				}
 			}
 		}
-		actions, size, room = append(actions, a), size+len(a.Data), room-actionSize-len(a.Auth)*permissionSize
+		actions = append(actions, a)
+		size += len(a.Data)
+		room = room - actionSize - len(a.Auth)*permissionSize
 	}
 	if size > room {
 		return nil, &Problem{

@@ -117,7 +117,8 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, 
 			}
 			seen = max(seen, num)
 		}
-		if final = min(info.LIBNum, span.Last); info.LIBNum > span.Last {
+		final = min(info.LIBNum, span.Last)
+		if info.LIBNum > span.Last {
 			return "", nil
 		}
 		r.progress("waiting for block %d to be irreversible, to confirm that the action was not already sent",
@@ -141,7 +142,8 @@ func lastPossibleBlock(info node.Info, at int64) uint32 {
 // changed.
 func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is near the start of the transaction
-	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
+	action := packNames(a.Account, a.Name)
+	signer := packNames(a.Actor, a.Permission)
 	state, _ := r.cfg.Cluster.View()
 	return b.Receipts == nil || slices.ContainsFunc(b.Receipts, func(receipt receipt) bool {
 		var variant [2]json.RawMessage // [0, ID] for a deferred transaction, or [1, TRANSACTION]
@@ -151,8 +153,8 @@ func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 		}
 		packed, ok := packedPrefix(t, maxTransaction)
 		id := sha256.Sum256(packed)
-		return !ok || bytes.Contains(packed, action) && bytes.Contains(packed, signer) &&
-			!state.HasTransaction(hex.EncodeToString(id[:]))
+		return !ok || (bytes.Contains(packed, action) && bytes.Contains(packed, signer) &&
+			!state.HasTransaction(hex.EncodeToString(id[:])))
 	})
 }
 

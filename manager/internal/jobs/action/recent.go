@@ -55,7 +55,8 @@ func (r *blockCache) read(ctx context.Context, info node.Info) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.reversible == nil {
-		r.reversible, r.irreversible = map[string]numberedBlock{}, map[uint32]block{}
+		r.reversible = map[string]numberedBlock{}
+		r.irreversible = map[uint32]block{}
 	}
 	for id, num := info.HeadID, info.HeadNum; num > info.LIBNum; num-- {
 		b, known := r.reversible[id]
@@ -116,7 +117,8 @@ func (r *blockCache) evictUnneeded(unresolved []fsm.Transaction, lib uint32) {
 func (r *blockCache) clear() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.reversible, r.irreversible = nil, nil
+	r.reversible = nil
+	r.irreversible = nil
 }
 
 // Follow caches the blocks of a node without a block log while any member is sending an action, so that this member can

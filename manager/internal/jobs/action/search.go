@@ -48,13 +48,17 @@ func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
 	if len(s.tx.Packed) < headerSize {
 		return errors.New("the committed transaction is truncated")
 	}
-	next, lib := *s, seen.LIBNum
+	next := *s
+	lib := seen.LIBNum
 	var failure error
 	for n := 0; failure == nil && n < searchBatch && next.searched < lib && !next.found && !next.expired(); n++ {
 		num := next.searched + 1
-		if failure = next.read(ctx, num); num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
+		failure = next.read(ctx, num)
+		if num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
 			resume := min(s.recent.firstAfter(num), max(seen.Earliest, num+1))
-			failure, next.firstMissing, next.searched = nil, cmp.Or(next.firstMissing, num), min(resume-1, lib)
+			failure = nil
+			next.firstMissing = cmp.Or(next.firstMissing, num)
+			next.searched = min(resume-1, lib)
 		}
 	}
 	if next.searched == s.searched {
@@ -87,7 +91,8 @@ type receipt struct {
 // read searches one block. It prefers get_raw_block, which avoids ABI decoding in nodeos.
 func (s *search) read(ctx context.Context, num uint32) error {
 	b, err := s.fetch(ctx, rawBlockPath, num)
-	found, certain := false, false
+	found := false
+	certain := false
 	switch {
 	case err == nil:
 		found, certain = s.inRawBlock(b)
@@ -102,7 +107,9 @@ func (s *search) read(ctx context.Context, num uint32) error {
 			return fmt.Errorf("block %d: %w", num, err)
 		}
 	}
-	s.searched, s.time, s.found = num, b.Time.UnixMilli(), found
+	s.searched = num
+	s.time = b.Time.UnixMilli()
+	s.found = found
 	return nil
 }
 
@@ -184,7 +191,7 @@ func (s *search) inDecodedBlock(b block) (bool, error) {
 		var t struct {
 			ID string `json:"id"`
 		}
-		if json.Unmarshal(r.Trx, &t.ID) != nil && json.Unmarshal(r.Trx, &t) != nil || t.ID == "" || r.Status == "" {
+		if (json.Unmarshal(r.Trx, &t.ID) != nil && json.Unmarshal(r.Trx, &t) != nil) || t.ID == "" || r.Status == "" {
 			return false, errors.New("a transaction has no id or no status")
 		}
 		if t.ID == s.tx.ID && r.Status == executed {

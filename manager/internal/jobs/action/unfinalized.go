@@ -15,7 +15,8 @@ func (r *run) markMayRepeat(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	if state.Continuity.At != 0 || !canReportDoubt {
 		return job, nil
 	}
-	f, restarted := *job.Firing, state.MajorityStarted()
+	f := *job.Firing
+	restarted := state.MajorityStarted()
 	if job.NeedsProof() || f.Settled {
 		return job, nil
 	}
@@ -36,7 +37,9 @@ func (r *run) markMayRepeat(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	}
 	if due < restarted {
 		f.Trigger.MayRepeat = true
-		job.Firing, job.LostSince, job.Lost = &f, due, fsm.LostLog{Until: restarted}
+		job.Firing = &f
+		job.LostSince = due
+		job.Lost = fsm.LostLog{Until: restarted}
 	}
 	return job, nil
 }
