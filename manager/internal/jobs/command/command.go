@@ -61,7 +61,8 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 	var data []byte
 	err := e.run(ctx, a, func(line []byte, truncated bool) error {
-		if data = append(append(data, line...), '\n'); truncated || len(data) > maxLineBytes {
+		data = append(append(data, line...), '\n')
+		if truncated || len(data) > maxLineBytes {
 			return fmt.Errorf("the command printed more than %d KiB as the action's data", maxLineBytes>>10)
 		}
 		return nil

@@ -86,7 +86,8 @@ func applyLimits(pid int, memory uint64, files ruleset) error {
 	}
 	var data unix.Rlimit
 	err := unix.Getrlimit(unix.RLIMIT_DATA, &data)
-	if memory = min(memory, data.Max); err == nil {
+	memory = min(memory, data.Max)
+	if err == nil {
 		err = unix.Prlimit(pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: memory, Max: memory}, nil)
 	}
 	if err != nil {
@@ -124,7 +125,8 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 	}
 	// Drop the capabilities of a manager running as root; with no_new_privs, exec does not restore them. Other managers
 	// skip this, because the systemd unit forbids capset.
-	header, held := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
+	header := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	held := [2]unix.CapUserData{}
 	if unix.Capget(header, &held[0]) != nil || held[0].Permitted|held[1].Permitted != 0 {
 		add("drop the command's capabilities", unix.SYS_CAPSET,
 			pinnedAddr(pins, header), pinnedAddr(pins, new([2]unix.CapUserData)))

@@ -127,7 +127,8 @@ func (r *ruleList) grantRead(path string) {
 	if r.isSecret(path) {
 		return
 	}
-	split, listable := nodedirs.Within(r.jobs, path), true
+	split := nodedirs.Within(r.jobs, path)
+	listable := true
 	for _, secret := range r.secrets {
 		if nodedirs.Within(secret, path) {
 			info, err := os.Stat(secret)
@@ -179,7 +180,8 @@ func isKeyFile(path string) bool {
 		return true
 	}
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != redact.Hidden && node.Mask(line) == redact.Hidden {
+		line = strings.TrimSpace(line)
+		if line != redact.Hidden && node.Mask(line) == redact.Hidden {
 			return true
 		}
 	}

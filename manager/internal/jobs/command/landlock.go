@@ -102,7 +102,8 @@ func (s ruleset) add(r rule) error {
 	if !s.enforced() {
 		return nil
 	}
-	path, rights := r.Path, r.Access&s.handled
+	path := r.Path
+	rights := r.Access & s.handled
 	fd, err := unix.Openat2(unix.AT_FDCWD, path,
 		&unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // for example under systemd's RestrictSUIDSGID

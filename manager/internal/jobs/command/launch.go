@@ -44,8 +44,10 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	}
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // stopped with SIGTERM instead
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
-	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeDrainTimeout
-	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
+	cmd.Stdin = bytes.NewReader(request)
+	cmd.WaitDelay = pipeDrainTimeout
+	cmd.Stdout = recoveringWriter{ctx, &out.stdout}
+	cmd.Stderr = recoveringWriter{ctx, &out.stderr}
 	// Do not start a new session, because the kernel may give each session an equal CPU share regardless of priority.
 	// Do not set a death signal, because the launcher must outlive the manager to kill the command.
 	var launcher *child.Process
@@ -88,7 +90,8 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		case <-canceled:
 		case <-failed:
 		}
-		canceled, failed = nil, nil
+		canceled = nil
+		failed = nil
 		_ = launcher.Signal(syscall.SIGTERM)
 		overdue = time.After(launcherStopTimeout)
 	}

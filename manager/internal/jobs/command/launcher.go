@@ -43,7 +43,8 @@ func Main() {
 		unix.CloseOnExec(fd)
 	}
 	runtime.LockOSThread() // the program dies with the thread that forked it
-	orders, notices := bufio.NewReader(os.NewFile(ordersFD, "orders")), os.NewFile(noticesFD, "notices")
+	orders := bufio.NewReader(os.NewFile(ordersFD, "orders"))
+	notices := os.NewFile(noticesFD, "notices")
 	line, err := orders.ReadBytes('\n')
 	var p plan
 	if err != nil || json.Unmarshal(line, &p) != nil {
@@ -61,7 +62,8 @@ func Main() {
 
 // supervise runs the program, and returns when all of its processes have exited.
 func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
-	stop, children := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	stop := make(chan os.Signal, 1)
+	children := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	signal.Notify(children, syscall.SIGCHLD)
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
@@ -107,14 +109,16 @@ func readDeadlines(orders io.Reader, deadlines chan<- time.Duration) {
 // watch waits until the program exits or must be killed. It returns nil only if the program succeeded.
 func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan time.Duration,
 	stop, children <-chan os.Signal) error {
-	silent, measure := time.NewTimer(deadline-monotonic()), time.NewTicker(measureInterval)
+	silent := time.NewTimer(deadline - monotonic())
+	measure := time.NewTicker(measureInterval)
 	defer silent.Stop()
 	defer measure.Stop()
 	var graceOver <-chan time.Time
 	for {
 		select {
 		case <-children:
-			if t.reap(); t.exited && graceOver != nil {
+			t.reap()
+			if t.exited && graceOver != nil {
 				return errStopped // even with status 0: a program that exits on SIGTERM has not done its work
 			} else if t.exited {
 				return exitError(t.status)
@@ -127,11 +131,13 @@ func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan tim
 		case <-silent.C:
 			return errManagerSilent
 		case <-stop:
-			if t.reap(); t.exited {
+			t.reap()
+			if t.exited {
 				return exitError(t.status)
 			}
 			t.signal(unix.SIGTERM)
-			stop, graceOver = nil, time.After(killGracePeriod)
+			stop = nil
+			graceOver = time.After(killGracePeriod)
 		case <-graceOver:
 			return errStopped
 		case <-measure.C:

@@ -51,7 +51,8 @@ func (o *output) fail(err error) {
 }
 
 func (o *output) recordStderr(line []byte, _ bool) error {
-	if line = bytes.TrimSpace(line); len(line) > 0 {
+	line = bytes.TrimSpace(line)
+	if len(line) > 0 {
 		o.last = append(o.last[max(len(o.last)-maxTailLines+1, 0):], string(line))
 		switch text := o.last[len(o.last)-1]; {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
@@ -123,7 +124,8 @@ func (w *lineWriter) split(p []byte) uint64 {
 	for part := range bytes.Lines(allowed) {
 		text, ended := bytes.CutSuffix(part, []byte("\n"))
 		fits := min(len(text), maxLineBytes-len(w.line))
-		w.line, w.truncated = append(w.line, text[:fits]...), w.truncated || fits < len(text)
+		w.line = append(w.line, text[:fits]...)
+		w.truncated = w.truncated || fits < len(text)
 		if ended {
 			w.endLine()
 		}
@@ -142,5 +144,6 @@ func (w *lineWriter) endLine() {
 	if w.err == nil {
 		w.fail(w.onLine(w.line, w.truncated))
 	}
-	w.line, w.truncated = w.line[:0], false
+	w.line = w.line[:0]
+	w.truncated = false
 }

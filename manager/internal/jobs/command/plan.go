@@ -141,7 +141,8 @@ func (p plan) checkStart(path string) error {
 	case strings.HasSuffix(first, "\r"):
 		return fmt.Errorf("cannot run %s: its lines end with CR LF; save it with LF alone", p.Program)
 	}
-	interpreter, err := words[0], error(nil)
+	interpreter := words[0]
+	err := error(nil)
 	if filepath.Base(interpreter) == "env" && len(words) == 2 && !strings.HasPrefix(words[1], "-") {
 		interpreter, err = findProgram(words[1], path)
 	}

@@ -26,7 +26,8 @@ type reports struct {
 // line handles one line of stdout. Anything but a report is ordinary output, such as an API response.
 func (r *reports) line(text []byte, truncated bool) error {
 	r.lines++
-	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
+	text = bytes.TrimSpace(text)
+	if !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
 		return nil //nolint:nilerr // a rejected report fails the attempt only after the program exits
 	}
 	w, err := r.parse(text, truncated)

@@ -105,7 +105,8 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 		own.Learn(secrets.InPrivateFiles(path, r.isJob, secrets.InAnyFormat))
 	}
 	hide := func(text string) string { return redact.Text(own.Redact(text)) }
-	names, report := newPlaceholders(job.Command.Env), a.Report
+	names := newPlaceholders(job.Command.Env)
+	report := a.Report
 	a.Work = names.fill(a.Work)
 	a.Log = redactedLines{a.Log, hide}
 	a.Report = func(w wire.WorkReport) error {
@@ -138,12 +139,13 @@ type placeholders struct{ hide, show *strings.Replacer }
 var nonSecretPattern = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a-z_-]{0,20})*)$`)
 
 func newPlaceholders(env map[string]string) placeholders {
-	names, values := map[string]string{}, map[string]string{}
+	names := map[string]string{}
+	values := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		password := secrets.InURL(env[name], false)
 		for i, part := range secretsInValue(env[name]) {
 			certain := secrets.IsSecretName(name) || slices.Contains(password, part)
-			if len(part) < redact.MinSecret || names[part] != "" || nonSecretPattern.MatchString(part) && !certain {
+			if len(part) < redact.MinSecret || names[part] != "" || (nonSecretPattern.MatchString(part) && !certain) {
 				continue
 			}
 			placeholder := redact.Hidden + strings.TrimSuffix(fmt.Sprintf("%s.%d", name, i), ".0") + redact.Hidden
@@ -158,7 +160,8 @@ func newPlaceholders(env map[string]string) placeholders {
 
 func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
 	hide := func(text string) string { return redact.Keys(p.hide.Replace(text)) }
-	w.State, w.Items = []byte(redact.JSON(string(w.State), hide)), slices.Clone(w.Items)
+	w.State = []byte(redact.JSON(string(w.State), hide))
+	w.Items = slices.Clone(w.Items)
 	for i := range w.Items {
 		w.Items[i].Place = hide(w.Items[i].Place)
 	}

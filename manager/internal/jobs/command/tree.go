@@ -31,7 +31,8 @@ func (t *tree) reap() (left bool) {
 		case pid == 0:
 			return true
 		case pid == t.rootPID && !t.exited:
-			t.exited, t.status = true, status
+			t.exited = true
+			t.status = status
 		}
 	}
 }
