@@ -50,7 +50,8 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 		return api.Response{}, err
 	}
 	resp, err := s.changeResponse(index, job.ID, strings.Join(warnings, "; "))
-	resp.Status, resp.Location = http.StatusCreated, "/cluster/jobs/"+job.ID
+	resp.Status = http.StatusCreated
+	resp.Location = "/cluster/jobs/" + job.ID
 	return resp, err
 }
 
@@ -90,9 +91,11 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	if err == nil || errors.Is(err, action.ErrRefusedNow) {
 		return err
 	}
-	text, hint := err.Error(), "nothing was changed"
+	text := err.Error()
+	hint := "nothing was changed"
 	if problem, ok := errors.AsType[*action.Problem](err); ok {
-		text, hint = problem.Text, cmp.Or(problem.Hint, hint)
+		text = problem.Text
+		hint = cmp.Or(problem.Hint, hint)
 	}
 	if errors.Is(err, action.ErrUnchecked) || ctx.Err() != nil {
 		return s.uncheckedError(text)
@@ -247,7 +250,8 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 	for _, result := range state.Jobs[run.Job].Results {
 		if result.Request == run.Request {
 			run.Result = new(resultView(result))
-			resp.Status, resp.Body = http.StatusOK, run
+			resp.Status = http.StatusOK
+			resp.Body = run
 			return resp, nil
 		}
 	}
@@ -260,6 +264,6 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 
 // isPending reports whether a requested run is still queued or in progress.
 func isPending(j fsm.Job, request uint64) bool {
-	return j.Firing != nil && j.Firing.Trigger.Index == request ||
+	return (j.Firing != nil && j.Firing.Trigger.Index == request) ||
 		slices.ContainsFunc(j.Queue, func(t fsm.Trigger) bool { return t.Index == request })
 }

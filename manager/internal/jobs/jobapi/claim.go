@@ -95,8 +95,10 @@ func parseClaim(r *api.Request) (claimant, error) {
 
 // poll returns nil if no work arrived in time, or if the server is stopping.
 func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Work, error) {
-	ctx, began := r.Context(), time.Now()
-	leaderSeen, renewed := began, time.Time{}
+	ctx := r.Context()
+	began := time.Now()
+	leaderSeen := began
+	renewed := time.Time{}
 	for ctx.Err() == nil {
 		state, changed := s.cluster.View()
 		if err := r.Recheck(); err != nil {
@@ -126,7 +128,8 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 			continue
 		case !busy && c.registered(state):
 			var start *fsm.StartAttempt
-			if start, retryAfter = schedule.Claimable(state, c.Name, s.now()); start == nil {
+			start, retryAfter = schedule.Claimable(state, c.Name, s.now())
+			if start == nil {
 				break
 			}
 			if work, err := s.start(ctx, c, *start); work != nil || err != nil {

@@ -31,7 +31,8 @@ func (s *server) logs(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	id, state := r.PathValue("id"), s.state()
+	id := r.PathValue("id")
+	state := s.state()
 	if r.Forwarded() {
 		return api.Response{Body: s.ownLog(id, firing, attempt)}, nil
 	}

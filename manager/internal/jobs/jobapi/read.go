@@ -12,7 +12,9 @@ import (
 )
 
 func (s *server) list(*api.Request) (api.Response, error) {
-	state, peers, now := s.state(), s.cluster.Peers(), s.now()
+	state := s.state()
+	peers := s.cluster.Peers()
+	now := s.now()
 	list := wire.JobList{Jobs: []wire.Job{}, Refused: refusedFiles(state)}
 	for _, id := range slices.Sorted(maps.Keys(state.Jobs)) {
 		list.Jobs = append(list.Jobs, jobView(state, peers, state.Jobs[id], now))
@@ -21,7 +23,8 @@ func (s *server) list(*api.Request) (api.Response, error) {
 }
 
 func (s *server) show(r *api.Request) (api.Response, error) {
-	id, state := r.PathValue("id"), s.state()
+	id := r.PathValue("id")
+	state := s.state()
 	j, err := findJob(state, id)
 	if err == nil {
 		v := jobView(state, s.cluster.Peers(), j, s.now())
@@ -45,7 +48,9 @@ func (s *server) addBlockRange(ctx context.Context, j fsm.Job, v *wire.JobFiring
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if span, err := s.SpanOfDoubt(ctx, j); err == nil {
-		v.Span.Since, v.Span.From, v.Span.To = wire.FormatMillis(span.Since), span.First, span.Last
+		v.Span.Since = wire.FormatMillis(span.Since)
+		v.Span.From = span.First
+		v.Span.To = span.Last
 	}
 }
 
@@ -63,7 +68,8 @@ func (s *server) items(r *api.Request) (api.Response, error) {
 }
 
 func (s *server) workers(*api.Request) (api.Response, error) {
-	state, list := s.state(), []wire.RemoteWorker{}
+	state := s.state()
+	list := []wire.RemoteWorker{}
 	for _, name := range slices.Sorted(maps.Keys(state.Workers)) {
 		w := state.Workers[name]
 		v := wire.RemoteWorker{

@@ -50,7 +50,9 @@ func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
 	if err != nil {
 		return c, badInput("nothing was recorded: correct the report, and resend it with the same order number", "%v", err)
 	}
-	c.ID, c.Attempt, c.Order = q.Job, q.Attempt, q.Order
+	c.ID = q.Job
+	c.Attempt = q.Attempt
+	c.Order = q.Order
 	return c, nil
 }
 
@@ -79,7 +81,8 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 	if !refused {
 		return err
 	}
-	if state = s.state(); state.Index < index {
+	state = s.state()
+	if state.Index < index {
 		return s.laggingError(c)
 	}
 	if repeated, _ := checkReport(state, c, actor); repeated { // another member committed it first

@@ -25,11 +25,13 @@ func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time
 		Results: []wire.JobResult{}, Items: len(j.Items),
 	}
 	outlook := schedule.Explain(state, j, peers, now)
-	v.Next, v.NextBlock, v.Waits = formatTime(outlook.At), outlook.Block, outlook.Waits
+	v.Next = formatTime(outlook.At)
+	v.NextBlock = outlook.Block
+	v.Waits = outlook.Waits
 	if v.Firing != nil {
 		v.Firing.Retry = formatTime(outlook.Retry)
 	}
-	if j.InDoubt() || j.Unsettled() && now.UnixMilli() > j.Firing.Tx.Expires {
+	if j.InDoubt() || (j.Unsettled() && now.UnixMilli() > j.Firing.Tx.Expires) {
 		span := state.SpanOfDoubt(j)
 		v.Firing.Span = wire.JobSpan{Since: wire.FormatMillis(span.Since), Until: wire.FormatMillis(span.Until)}
 	}
@@ -107,7 +109,8 @@ func scheduleText(spec fsm.JobSpec) string {
 }
 
 func definition(spec fsm.JobSpec) wire.JobDefinition {
-	w, length := spec.When, wire.FormatLength
+	w := spec.When
+	length := wire.FormatLength
 	d := wire.JobDefinition{
 		Every: length(w.Every), Cron: w.Cron, Timezone: w.Zone, After: length(w.After),
 		EveryBlocks: w.Blocks, AtBlock: w.AtBlock, On: w.On, Follows: w.Follows,
