@@ -21,12 +21,14 @@ const (
 
 func (j job) checkRemovals() {
 	var first fsm.Item
-	stuck, problem := 0, ""
+	stuck := 0
+	problem := ""
 	for _, item := range j.Items {
 		// Ignore the delay while the job is running: a removal may be queued behind a long run or other slow removals.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > maxRemovalDelay && j.Firing.Running() == 0
-		if item.Failures >= maxRemovalFailures || late && !j.snapshot.Leaderless() {
-			first, stuck = cmp.Or(first, item), stuck+1
+		if item.Failures >= maxRemovalFailures || (late && !j.snapshot.Leaderless()) {
+			first = cmp.Or(first, item)
+			stuck++
 		}
 		problem = cmp.Or(item.Problem, problem) // only the newest failure records a problem
 	}
@@ -47,13 +49,16 @@ func (j job) checkRemovals() {
 // checkItemLimits warns before the item list reaches its count or size limit, after which reports with new items are
 // rejected.
 func checkItemLimits(state *fsm.State, alerts *status.Alerts) {
-	count, size, largest := 0, 0, fsm.Job{}
+	count := 0
+	size := 0
+	largest := fsm.Job{}
 	for id, j := range state.Jobs {
 		if len(j.Items) == 0 {
 			continue
 		}
 		encoded, _ := json.Marshal(j.Items) //nolint:errchkjson // items always encode
-		count, size = count+len(j.Items), size+len(encoded)
+		count += len(j.Items)
+		size += len(encoded)
 		if cmp.Or(cmp.Compare(len(j.Items), len(largest.Items)), cmp.Compare(largest.Spec.ID, id)) > 0 {
 			largest = j
 		}

@@ -50,13 +50,15 @@ func (j job) checkFailures() {
 	if j.Failures == 0 {
 		return
 	}
-	reason, since := "", int64(0)
+	reason := ""
+	since := int64(0)
 	for _, r := range slices.Backward(j.Results) {
 		if r.Outcome == fsm.JobDone || r.Outcome == fsm.JobUnneeded {
 			break
 		}
 		if r.Outcome == fsm.JobFailed || r.Outcome == fsm.JobUnknown {
-			reason, since = cmp.Or(reason, r.Text), r.Ended
+			reason = cmp.Or(reason, r.Text)
+			since = r.Ended
 		}
 	}
 	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).
@@ -91,7 +93,7 @@ func (j job) isUnresolved() bool {
 		return false
 	}
 	expired := age(j.snapshot, j.Firing.Tx.Expires)
-	return expired > maxFinalityDelay || expired > 0 && j.Firing.Pieces[0].Failures >= maxFailedSearches
+	return expired > maxFinalityDelay || (expired > 0 && j.Firing.Pieces[0].Failures >= maxFailedSearches)
 }
 
 func (j job) askToSettle(d *status.Draft) {
@@ -116,7 +118,8 @@ func (j job) checkTransaction() {
 	if !j.isUnresolved() {
 		return
 	}
-	tx, reason := j.Firing.Tx, j.Firing.Text
+	tx := j.Firing.Tx
+	reason := j.Firing.Text
 	if o := j.scheduleStatus(); o.Stuck {
 		reason = o.Waits
 	}
@@ -226,7 +229,7 @@ func blocksTime(n uint32) time.Duration {
 // lagOf returns how many irreversible blocks in a job's range are still unprocessed.
 func lagOf(j fsm.Job, lib uint32) (blocks uint32, known bool) {
 	r := j.Spec.Range
-	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first run decides where the range starts
+	if !j.Spec.HasRange() || lib == 0 || (r.From == 0 && j.Cursor == 0) { // the first run decides where the range starts
 		return 0, false
 	}
 	if r.To != 0 {

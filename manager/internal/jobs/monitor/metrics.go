@@ -76,7 +76,8 @@ func (*Metrics) Describe(ch chan<- *prometheus.Desc) { metricSet.Describe(ch) }
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	state, _ := m.cluster.View()
-	out, now := metrics.Writer(ch), m.now()
+	out := metrics.Writer(ch)
+	now := m.now()
 	_, lib := schedule.Head(state, m.cluster.Peers(), now)
 	for _, j := range state.Jobs {
 		collectJob(out, j, lib)
@@ -108,7 +109,8 @@ func workersByAbility(state *fsm.State, now time.Time) map[string]int {
 }
 
 func collectJob(out metrics.Writer, j fsm.Job, lib uint32) {
-	id, size := j.Spec.ID, 0.0
+	id := j.Spec.ID
+	size := 0.0
 	out.Value(metricFirings, float64(j.Counts.Done), id, string(fsm.JobDone))
 	out.Value(metricFirings, float64(j.Counts.Failed), id, string(fsm.JobFailed))
 	out.Value(metricFirings, float64(j.Counts.Skipped), id, string(fsm.JobSkipped))
