@@ -26,7 +26,8 @@ func readActions(root table, tables []table, s *fsm.JobSpec) {
 	case s.HasProgram && !slices.ContainsFunc(actions, func(a fsm.ActionSpec) bool { return a.Data == "" }):
 		tables[len(tables)-1].refuse("the command supplies the data", "data")
 	}
-	if s.Action = actions[0]; len(actions) > 1 {
+	s.Action = actions[0]
+	if len(actions) > 1 {
 		s.MoreActions = actions[1:]
 	}
 }
@@ -41,7 +42,9 @@ func readAction(t table) fsm.ActionSpec {
 	checkName(t, "name", a.Name)
 
 	signers := readSigners(t)
-	a.Actor, a.Permission, a.KeyFile = signers[0].Actor, signers[0].Permission, signers[0].KeyFile
+	a.Actor = signers[0].Actor
+	a.Permission = signers[0].Permission
+	a.KeyFile = signers[0].KeyFile
 	if len(signers) > 1 {
 		a.Cosigners = signers[1:]
 	}

@@ -86,7 +86,10 @@ func (d *document) fail(key string, repeat int, hint, cause string) {
 func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)
-	section, line, longest, repeats := "", 0, 0, 0
+	section := ""
+	line := 0
+	longest := 0
+	repeats := 0
 	for p.NextExpression() {
 		e := p.Expression()
 		var parts []string
@@ -104,7 +107,8 @@ func (d *document) line(key string, repeat int) int {
 			repeats++
 		}
 		if (repeat == 0 || repeats == 0 || repeats == repeat) && len(name) > longest && strings.HasPrefix(key+".", name) {
-			line, longest = p.Shape(last).Start.Line, len(name)
+			line = p.Shape(last).Start.Line
+			longest = len(name)
 		}
 	}
 	return line

@@ -115,7 +115,9 @@ func (f *Files) Lookup(id string) (Job, bool) {
 // scan reads the folder, and accepts each valid file that has been unchanged for the given number of scans.
 func (f *Files) scan(accept int) {
 	found := readFolder(f.cfg.Dir)
-	if f.folderErr, f.folderScans = found.err, f.folderScans+1; found.err == nil {
+	f.folderErr = found.err
+	f.folderScans++
+	if found.err == nil {
 		f.folderScans = 0
 	}
 	if found.unreadable {
@@ -128,7 +130,8 @@ func (f *Files) scan(accept int) {
 		if _, exists := found.files[name]; exists {
 			continue
 		}
-		if s.missing++; s.missing >= scansToReject {
+		s.missing++
+		if s.missing >= scansToReject {
 			delete(f.seen, name)
 			f.drop(jobID(name))
 		}
@@ -136,18 +139,23 @@ func (f *Files) scan(accept int) {
 }
 
 func (f *Files) observeFile(name string, r fileContent, accept int) {
-	id, s := jobID(name), f.seen[name]
+	id := jobID(name)
+	s := f.seen[name]
 	if s == nil {
 		s = &fileState{}
 		f.seen[name] = s
 	}
 	if s.scans == 0 || !s.same(r) {
-		s.fileContent, s.problem, s.refusal, s.scans = r, r.err, nil, 0
+		s.fileContent = r
+		s.problem = r.err
+		s.refusal = nil
+		s.scans = 0
 		if r.err == nil {
 			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
 		}
 	}
-	s.scans, s.missing = s.scans+1, 0
+	s.scans++
+	s.missing = 0
 	switch {
 	case s.problem == nil && s.scans == accept:
 		s.fault = nil

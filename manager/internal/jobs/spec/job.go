@@ -34,8 +34,11 @@ var (
 // readJob reads all sections. The result is only meaningful if the document has no error afterwards.
 func readJob(id string, root table) Job {
 	root.refuseUnknown()
-	actions, command, worker := root.sections("action"), root.section("command"), root.section("worker")
-	blocks, items := root.section("range"), root.section("items")
+	actions := root.sections("action")
+	command := root.section("command")
+	worker := root.section("worker")
+	blocks := root.section("range")
+	items := root.section("items")
 
 	job := Job{Spec: fsm.JobSpec{ID: id, Kind: readKind(root), HasProgram: root.has("command")}}
 	s := &job.Spec
@@ -64,7 +67,8 @@ func readJob(id string, root table) Job {
 		command.fail("reports", "remove it", "a job with [range] or [items] needs reports")
 	}
 	s.Keep = items.millis("keep", 0, time.Second)
-	if s.Params = root.json("params", time.RFC3339Nano, false); s.Params == "{}" {
+	s.Params = root.json("params", time.RFC3339Nano, false)
+	if s.Params == "{}" {
 		s.Params = ""
 	}
 	readSchedule(root, s)
@@ -97,9 +101,11 @@ func readAttempts(root table, s *fsm.JobSpec) {
 	if s.Member != "" && !memberName.MatchString(s.Member) {
 		root.fail("member", "list them with: roundtable members", "is not a valid member name")
 	}
-	timeout, stall := defaultTimeout, time.Duration(0)
+	timeout := defaultTimeout
+	stall := time.Duration(0)
 	if s.HasRange() {
-		timeout, stall = rangeTimeout, rangeStall
+		timeout = rangeTimeout
+		stall = rangeStall
 	}
 	s.Timeout, s.Stall = root.millis("timeout", timeout, time.Second), root.millis("stall", stall, 0)
 	switch {

@@ -49,7 +49,8 @@ func (f *Files) syncToCluster(ctx context.Context) int {
 		f.failures = 0
 		return 1
 	}
-	if f.failures++; f.failures == scansToReject {
+	f.failures++
+	if f.failures == scansToReject {
 		f.cfg.Log.Warn("job files have not reached the cluster yet", logkey.Err, r.err)
 	}
 	return min(f.failures, maxBackoffScans)
@@ -95,7 +96,8 @@ func (r *syncRound) withdrawFiles(ctx context.Context) {
 // proposed only once, so that the job does not flip-flop between members' different files. The older version stays
 // unused even if the newer one disappears.
 func (r *syncRound) putJob(ctx context.Context, v version) {
-	id, state := v.job.Spec.ID, r.state()
+	id := v.job.Spec.ID
+	state := r.state()
 	job := state.Jobs[id]
 	listed, touched := job.Files[r.cfg.Member], r.wasTouched(job, v)
 	if listed == v.job.Digest {
@@ -116,7 +118,8 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 	}
 	if problem == nil {
 		expired := schedule.KeepWarning(state, put, r.cfg.Member, time.Now())
-		if r.propose(ctx, put); r.err == nil && expired != "" {
+		r.propose(ctx, put)
+		if r.err == nil && expired != "" {
 			r.cfg.Log.Warn("a job file expires items", "job", id, logkey.Reason, expired)
 		}
 		return
@@ -199,7 +202,8 @@ func (r *syncRound) putHost(ctx context.Context) {
 func (f *Files) logFaults(faults []fsm.FileFault) {
 	current := make(map[fsm.FileFault]bool, len(faults))
 	for _, fault := range faults {
-		if current[fault] = true; !f.logged[fault] {
+		current[fault] = true
+		if !f.logged[fault] {
 			f.cfg.Log.Error("job file refused", "file", fault.File, logkey.Reason, fault.Problem)
 		}
 	}

@@ -129,7 +129,7 @@ func (j Job) digest() string {
 func (c *Command) resolve(dir string) {
 	for _, argv := range [][]string{c.Run, c.Remove} {
 		for i, arg := range argv {
-			if i == 0 && strings.Contains(arg, "/") || strings.HasPrefix(arg, "./") && arg != "./" {
+			if (i == 0 && strings.Contains(arg, "/")) || (strings.HasPrefix(arg, "./") && arg != "./") {
 				argv[i] = Path(dir, arg)
 			}
 		}
