@@ -34,8 +34,10 @@ type report struct {
 
 // publish completes the report after a step, and logs what has changed.
 func (s *Switch) publish(problem error) {
-	r, before := &s.report, s.report
-	r.missed, r.problem = -1, ""
+	r := &s.report
+	before := s.report
+	r.missed = -1
+	r.problem = ""
 	for _, w := range s.watchers {
 		if !w.failing {
 			r.missed = max(r.missed, len(w.missed))
@@ -102,7 +104,8 @@ type collector struct {
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	r, out := c.s.published.Load(), metrics.Writer(ch)
+	r := c.s.published.Load()
+	out := metrics.Writer(ch)
 	if r == nil {
 		return
 	}
