@@ -28,12 +28,14 @@ func (v pollSummary) next(answers []answer, sample chain.Block) pollSummary {
 	some := func(is func(answer) bool) bool { return slices.ContainsFunc(answers, is) }
 	usable := some(func(a answer) bool { return a.err == nil })
 	v.Running = some(func(a answer) bool { return a.running })
-	v.Halted, v.problem = usable && !v.Running, nil
+	v.Halted = usable && !v.Running
+	v.problem = nil
 	switch {
 	case !usable:
 		v.problem = answers[0].err
 	case some(func(a answer) bool { return a.found }):
-		v.Confirmed, v.missingStreak = sample.Slot, 0
+		v.Confirmed = sample.Slot
+		v.missingStreak = 0
 	case some(func(a answer) bool { return a.missing }):
 		v.missingStreak++
 	}
