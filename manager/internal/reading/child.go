@@ -61,7 +61,8 @@ func (r *Reading) supervise(ctx context.Context) {
 			r.cfg.Log.Info("restarting the reader", logkey.Reason, err)
 			continue
 		}
-		c.exitReason, c.restarts = err.Error(), c.restarts+1
+		c.exitReason = err.Error()
+		c.restarts++
 		r.child.Store(c)
 		if time.Since(began) >= stableUptime {
 			pauses.Reset()

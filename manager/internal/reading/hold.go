@@ -31,7 +31,7 @@ type holdInput struct {
 // planHold decides whether the node may run. A size-based hold is released at half the limit, because restarting a
 // large node takes minutes.
 func planHold(in holdInput) hold {
-	exceeds := func(size int64, h hold) bool { return size > in.limit || in.current == h && size > in.limit/2 }
+	exceeds := func(size int64, h hold) bool { return size > in.limit || (in.current == h && size > in.limit/2) }
 	switch {
 	case in.last.State == wire.ReaderFailed:
 		return holdFailure

@@ -65,7 +65,11 @@ func (r *Reading) configuredJob() reader.Job {
 
 // applyTo returns job with the cluster-derived fields filled in.
 func (a clusterSettings) applyTo(job reader.Job) reader.Job {
-	job.ChainID, job.Tokens, job.TokensKnown = a.chainID, a.tokens, a.complete
-	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers
+	job.ChainID = a.chainID
+	job.Tokens = a.tokens
+	job.TokensKnown = a.complete
+	job.Admitted = a.admitted
+	job.Removed = a.removed
+	job.Peers = a.peers
 	return job
 }

@@ -108,7 +108,8 @@ func (r *Reading) manageNode(n Node) {
 // holds r.mu.
 func (r *Reading) measure() (segment int64) {
 	segment, backlog, err := reader.Measure(r.dir)
-	if r.logFolderError(err); err == nil {
+	r.logFolderError(err)
+	if err == nil {
 		r.backlog.Store(backlog)
 	}
 	return segment

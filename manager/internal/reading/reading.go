@@ -103,14 +103,20 @@ func every(ctx context.Context, d time.Duration, do func()) {
 
 // Status returns the child's last status, extended with the manager's own information. It never blocks.
 func (r *Reading) Status() wire.Reader {
-	c, child := r.cfg.Settings(), r.child.Load()
+	c := r.cfg.Settings()
+	child := r.child.Load()
 	s := child.last
 	switch {
 	case child.exitReason != "":
-		s.State, s.Error, s.Hint = wire.ReaderStopped, child.exitReason, "it will be restarted; see the manager's log"
-		s.Listen, s.Streams = "", 0
+		s.State = wire.ReaderStopped
+		s.Error = child.exitReason
+		s.Hint = "it will be restarted; see the manager's log"
+		s.Listen = ""
+		s.Streams = 0
 	case child.lastReport.IsZero():
-		s.State, s.Error, s.Hint = wire.ReaderStarting, "", ""
+		s.State = wire.ReaderStarting
+		s.Error = ""
+		s.Hint = ""
 	case !child.isCurrent(time.Now()):
 		s.State = wire.ReaderUnknown
 	}

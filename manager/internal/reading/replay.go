@@ -54,10 +54,12 @@ type replayPlanner struct {
 // plan returns the gaps to replay now, oldest first.
 func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	if gaps := in.child.last.Gaps; !slices.Equal(gaps, p.gaps) || !in.child.isCurrent(in.now) {
-		p.gaps, p.since = gaps, in.now
+		p.gaps = gaps
+		p.since = in.now
 	}
 	if in.limit != p.limit {
-		p.limit, p.notBefore = in.limit, time.Time{}
+		p.limit = in.limit
+		p.notBefore = time.Time{}
 	}
 	if len(p.gaps) == 0 || in.state == nil || in.held || in.node != node.StateRunning || in.now.Before(p.notBefore) {
 		return nil
