@@ -73,7 +73,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	if c.local == nil {
 		return
 	}
-	r, out := c.local(), metrics.Writer(ch)
+	r := c.local()
+	out := metrics.Writer(ch)
 	for _, state := range states {
 		out.Flag(metricState, r.State == state, state)
 	}
