@@ -38,7 +38,8 @@ func IsSecretName(name string) bool {
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.HasPrefix(line, "-----") {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, "-----") {
 			continue
 		}
 		values = append(append(values, line), InURL(line, true)...)
@@ -47,7 +48,7 @@ func InText(text string) (values []string) {
 		}
 		words := strings.FieldsFunc(line, isSeparator)
 		for i, word := range words {
-			if len(word) >= minSecretWordLen && !variableName.MatchString(word) || i > 0 && IsSecretName(words[i-1]) {
+			if (len(word) >= minSecretWordLen && !variableName.MatchString(word)) || (i > 0 && IsSecretName(words[i-1])) {
 				values = append(values, word)
 			}
 			if word != line {
@@ -105,7 +106,9 @@ func InURL(address string, withPath bool) (values []string) {
 	if password == "" {
 		password = u.User.Username() // a token
 	}
-	parts, parameters, shown := []string{password}, u.Query(), store.Mask(address)
+	parts := []string{password}
+	parameters := u.Query()
+	shown := store.Mask(address)
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		isShown := func(v string) bool { return strings.Contains(shown, v) }
 		parts = append(parts, slices.DeleteFunc(parameters[name], isShown)...)

@@ -19,7 +19,8 @@ var commentLine = regexp.MustCompile(`(?m)^[ \t]*#.*`)
 func namedSecrets(text string) (values []string) {
 	text = commentLine.ReplaceAllString(text, "")
 	for _, match := range namedValue.FindAllStringSubmatch(text, -1) {
-		name, value := match[1], match[2]
+		name := match[1]
+		value := match[2]
 		if !HoldsSecret(name) {
 			continue
 		}

@@ -40,7 +40,8 @@ func Sift(text string, parts []string) []string {
 			case publicName.MatchString(name) && simpleName.MatchString(word):
 				public = append(public, word, name+"="+word, "export "+name+"="+word)
 			}
-			public, name = append(public, NamesInStore(word)...), word
+			public = append(public, NamesInStore(word)...)
+			name = word
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(parts), func(part string) bool {
@@ -54,14 +55,15 @@ func Sift(text string, parts []string) []string {
 
 // HoldsSecret reports whether the value of a variable, option or field is a secret, whatever it looks like.
 func HoldsSecret(name string) bool {
-	return IsSecretName(name) && !lookalikeName.MatchString(name) || credentialName.MatchString(name)
+	return (IsSecretName(name) && !lookalikeName.MatchString(name)) || credentialName.MatchString(name)
 }
 
 // wordsOf splits a line of shell, INI or JSON into words, so that each value follows its name.
 func wordsOf(line string) (words []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\r\n\"',;&=?", r) }
 	for word := range strings.FieldsFuncSeq(line, isSeparator) {
-		if word = strings.TrimSuffix(word, ":"); word != "" {
+		word = strings.TrimSuffix(word, ":")
+		if word != "" {
 			words = append(words, word)
 		}
 	}

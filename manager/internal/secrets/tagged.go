@@ -6,7 +6,8 @@ import "reflect"
 func Tagged(config any, tag string) []string { return collect(reflect.ValueOf(config), tag, false) }
 
 func collect(v reflect.Value, tag string, wanted bool) (found []string) {
-	switch v = reflect.Indirect(v); v.Kind() {
+	v = reflect.Indirect(v)
+	switch v.Kind() {
 	case reflect.String:
 		if wanted && v.Len() > 0 {
 			found = []string{v.String()}
