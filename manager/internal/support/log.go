@@ -65,9 +65,11 @@ func (l *Log) add(line wire.LogLine) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	line.ID = max(line.ID, l.newest+1)
-	l.lines, l.newest = append(l.lines, line), line.ID
+	l.lines = append(l.lines, line)
+	l.newest = line.ID
 	s := classOf(line)
-	if l.size[s] += sizeOf(line); l.size[s] > maxClassBytes {
+	l.size[s] += sizeOf(line)
+	if l.size[s] > maxClassBytes {
 		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // drop an eighth, so trimming is rare
 			if l.size[s] <= maxClassBytes*7/8 || classOf(old) != s {
 				return false
@@ -109,7 +111,8 @@ func (l *Log) redactLines(lines []wire.LogLine) {
 }
 
 func (l *Log) rawPage(q Query) wire.LogPage {
-	since, wanted := wire.FormatTime(q.Since), levels[max(slices.Index(levels, q.Level), 0):]
+	since := wire.FormatTime(q.Since)
+	wanted := levels[max(slices.Index(levels, q.Level), 0):]
 	fromSource := func(source string) bool { return q.Source == "" || q.Source == source }
 	matches := func(line wire.LogLine) bool {
 		return fromSource(line.Source) && line.At >= since && slices.Contains(wanted, line.Level)
@@ -122,7 +125,8 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 	})
 	for i, left := len(l.lines)-1, q.Last; left > 0 && i >= start; i-- {
 		if matches(l.lines[i]) {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				start = i
 			}
 		}
@@ -133,15 +137,16 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 			continue
 		}
 		page.Lines = append(page.Lines, line)
-		if size += sizeOf(line); size >= maxPageBytes {
+		size += sizeOf(line)
+		if size >= maxPageBytes {
 			page.Next = line.ID
 			break
 		}
 	}
 	for s, id := range l.lost {
 		// Block lines are discarded all the time, so their gap is reported only on the page where they resume.
-		reportable := !s.aboutBlocks || id <= page.Next && slices.Contains(wanted, "info")
-		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && reportable
+		reportable := !s.aboutBlocks || (id <= page.Next && slices.Contains(wanted, "info"))
+		page.Gap = page.Gap || (fromSource(s.source) && q.After > 0 && id > q.After && reportable)
 	}
 	return page
 }

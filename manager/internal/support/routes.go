@@ -132,10 +132,12 @@ func parseQuery(r *api.Request) (q Query, err error) {
 			return invalid("since", "a time in RFC 3339 format")
 		}
 	}
-	if q.Level = values.Get("level"); q.Level != "" && !slices.Contains(levels, q.Level) {
+	q.Level = values.Get("level")
+	if q.Level != "" && !slices.Contains(levels, q.Level) {
 		return invalid("level", "debug, info, warn or error")
 	}
-	if q.Source = values.Get("source"); !slices.Contains([]string{"", wire.SourceManager, wire.SourceNodeos}, q.Source) {
+	q.Source = values.Get("source")
+	if !slices.Contains([]string{"", wire.SourceManager, wire.SourceNodeos}, q.Source) {
 		return invalid("source", "manager or nodeos")
 	}
 	return q, nil

@@ -57,7 +57,10 @@ func (l *Log) Load(home string) (saved int64, err error) {
 	for _, line := range l.lines {
 		earlier.add(line)
 	}
-	l.lines, l.size, l.lost, l.newest = earlier.lines, earlier.size, earlier.lost, earlier.newest
+	l.lines = earlier.lines
+	l.size = earlier.size
+	l.lost = earlier.lost
+	l.newest = earlier.newest
 	return saved, err
 }
 

@@ -91,7 +91,9 @@ func secretSettings(c *config.Config) (values []string) {
 		values = append(values, secrets.InVariable(name, value)...)
 	}
 	rest := *c
-	rest.Node.Args, rest.Node.Env = nil, nil // handled separately, since their names matter
+	// handled separately, since their names matter
+	rest.Node.Args = nil
+	rest.Node.Env = nil
 	for _, address := range secrets.Tagged(rest, "url") {
 		values = append(values, secrets.Sift(address, secrets.InURL(address, false))...)
 	}
