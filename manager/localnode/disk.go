@@ -27,7 +27,9 @@ func statfs(file string) func(string, *unix.Statfs_t) error {
 		for line := range strings.Lines(string(text)) {
 			var size, free uint64
 			if n, _ := fmt.Sscanf(line, "disk %d %d", &size, &free); n == 2 {
-				st.Bsize, st.Blocks, st.Bavail = 1<<20, size, free
+				st.Bsize = 1 << 20
+				st.Blocks = size
+				st.Bavail = free
 			}
 		}
 		return nil

@@ -36,7 +36,8 @@ func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []st
 	for i := 0; err == nil && i < len(candidates); i++ {
 		switch err = f.Rehearse(ctx, candidates[i]); {
 		case errors.Is(err, control.ErrUnregistered):
-			unregistered, err = append(unregistered, candidates[i]), nil
+			unregistered = append(unregistered, candidates[i])
+			err = nil
 		case errors.Is(err, control.ErrActive): // rejected before CPU and NET are billed
 			err = nil
 		case err == nil && registered != nil:

@@ -25,7 +25,7 @@ func (n *Node) StartNode(ctx context.Context) error {
 	text := "the node did not start"
 	st := n.Supervisor.Status()
 	failed := errors.Is(err, node.ErrExited) || errors.Is(err, node.ErrFailed) ||
-		errors.Is(err, node.ErrOvertaken) && waitsForData(st)
+		(errors.Is(err, node.ErrOvertaken) && waitsForData(st))
 	if exit := st.LastExit; exit != nil && !exit.Asked && failed {
 		return newExitError(text, exit, err)
 	}
@@ -60,14 +60,16 @@ func (n *Node) Answers(ctx context.Context) error {
 // Ended blocks until the node exits unexpectedly or fails to start, and returns node.ErrExited with the reason. If ctx
 // is done first, it returns ctx's error.
 func (n *Node) Ended(ctx context.Context) error {
-	ran, before := false, (*node.Exit)(nil)
+	ran := false
+	before := (*node.Exit)(nil)
 	for {
 		st, changed := n.Supervisor.Watch()
 		switch {
 		case !ran && (waitsForRestart(st) || waitsForData(st)):
 			return newExitError("the node did not start", st.LastExit, node.ErrExited)
 		case !ran:
-			ran, before = st.State == node.StateRunning, st.LastExit
+			ran = st.State == node.StateRunning
+			before = st.LastExit
 		case st.LastExit != before && !st.LastExit.Asked:
 			return newExitError("the node started, and then exited", st.LastExit, node.ErrExited)
 		}

@@ -109,10 +109,12 @@ func (n *Node) updateSignerState(err error) {
 	r := &n.remote
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before, now := n.signerState(), signerState{answered: true}
+	before := n.signerState()
+	now := signerState{answered: true}
 	if err != nil {
 		r.failed++
-		if now = before; !before.answered || r.failed >= maxSignerFailures ||
+		now = before
+		if !before.answered || r.failed >= maxSignerFailures ||
 			errors.Is(err, gate.ErrSignerUnavailable) {
 			now.problem = "its signer cannot sign: " + err.Error()
 		}

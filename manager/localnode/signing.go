@@ -91,7 +91,8 @@ func (n *Node) keySet() keySet {
 	s := keySet{held: n.keys}
 	if f := n.signing.file; f != nil {
 		ring := f.ring.Load()
-		s.held, s.retained = ring.held, ring.retained
+		s.held = ring.held
+		s.retained = ring.retained
 	} else if keys, remote := n.RemoteKeys(); remote {
 		s.held = keys
 	}
@@ -174,7 +175,9 @@ func (n *Node) followKeys(ctx context.Context) {
 		queried := false
 		query := func() {
 			if !queried {
-				expected, queriedAt, queried = n.queryChainKeys(ctx, expected), time.Now(), true
+				expected = n.queryChainKeys(ctx, expected)
+				queriedAt = time.Now()
+				queried = true
 			}
 		}
 		if f != nil {

@@ -56,7 +56,8 @@ func (n *Node) followWork(ctx context.Context) {
 			m.lag = 0
 			n.work.Store(work{at: n.work.Load().at})
 		default:
-			if text, advanced = m.measureSnapshot(n.Supervisor.Layout().Snapshots); !advanced {
+			text, advanced = m.measureSnapshot(n.Supervisor.Layout().Snapshots)
+			if !advanced {
 				text, advanced = m.measureCatchUp(lag)
 			}
 		}
@@ -113,7 +114,8 @@ func (m *workMeter) measureSnapshot(dir string) (text string, advanced bool) {
 }
 
 func (m *workMeter) measureCatchUp(lag time.Duration) (text string, advanced bool) {
-	if advanced = lag+minLagReduction < m.lag; advanced || lag > m.lag {
+	advanced = lag+minLagReduction < m.lag
+	if advanced || lag > m.lag {
 		m.lag = lag
 	}
 	return fmt.Sprintf("catching up, %s behind", lag.Round(time.Second)), advanced
