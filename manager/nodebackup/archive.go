@@ -121,7 +121,8 @@ func unpackFile(
 
 // copySparse copies r to a new file, leaving holes for blocks of zeros.
 func copySparse(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
-	buffer, zeros := make([]byte, sparseBlockSize), make([]byte, sparseBlockSize)
+	buffer := make([]byte, sparseBlockSize)
+	zeros := make([]byte, sparseBlockSize)
 	for at := int64(0); ; {
 		if err := ctx.Err(); err != nil {
 			return err

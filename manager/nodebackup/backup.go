@@ -76,7 +76,8 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	if err != nil {
 		return err
 	}
-	job.Create, job.Source = !t.Known, &backup.Source{
+	job.Create = !t.Known
+	job.Source = &backup.Source{
 		Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true, ReadBack: true,
 	}
 	err = b.repos.run(ctx, job, report, 0, 100, nil)
@@ -221,7 +222,8 @@ func (b *backups) write(
 	if err != nil {
 		return err
 	}
-	job.Create, job.Source = !t.Known, &backup.Source{
+	job.Create = !t.Known
+	job.Source = &backup.Source{
 		Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing, ReadBack: true,
 	}
 	if !j.Writing {
@@ -231,7 +233,8 @@ func (b *backups) write(
 		}
 	}
 	if j.Stage == "" { // the node is stopped
-		job.Outage, job.Source.ReadBack = 0, false
+		job.Outage = 0
+		job.Source.ReadBack = false
 	}
 	return b.repos.run(ctx, job, report, from, to, func(l worker.Line) {
 		if l.Info != nil {
@@ -301,7 +304,9 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		}
 		// If nodeos finishes the snapshot later, it is kept as a local one.
 		late := b.updateRequest(func(o *snapshotRequest) {
-			o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled
+			o.Head = j.Meta.Head
+			o.Existing = existing
+			o.Scheduled = scheduled
 		})
 		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
@@ -383,7 +388,10 @@ func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
 	if err := errors.Join(durable.Sync(s.Path), durable.Sync(filepath.Dir(s.Path))); err != nil {
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
-	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
+	j.Meta.Head = s.HeadNum
+	j.Meta.HeadID = s.HeadID
+	j.Meta.HeadTime = s.Time.UnixMilli()
+	j.Meta.LIB = s.HeadNum
 	j.setSnapshot(s.Path)
 	j.Stage = stageSnapshot
 	return b.save(j, "shot")
@@ -456,7 +464,8 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	}
 	b.step("commit")
 	s := storedOf(info)
-	j.Stage, j.Stored = stageCommitted, &s
+	j.Stage = stageCommitted
+	j.Stored = &s
 	if err := b.save(j, "committed"); err != nil {
 		return fsm.Stored{}, err
 	}

@@ -84,7 +84,7 @@ func (s *starter) wantsBootstrap() bool {
 // starts over when the operator removes an unloadable snapshot from [bootstrap].
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// A node adopted from an earlier manager may still be using the data to be replaced.
-	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
+	if (s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed)) || ctx.Err() != nil {
 		return
 	}
 	tick := time.NewTicker(s.bootstrapRetryDelay)
@@ -101,14 +101,15 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		st, b := s.node.Supervisor.Status(), s.cfg().Bootstrap
+		st := s.node.Supervisor.Status()
+		b := s.cfg().Bootstrap
 		if b != tried || triedAt.IsZero() {
 			s.stopIfWithdrawn(ctx, b)
 		}
 		// Only a bootstrap from bootstrap.latest can finish without finding any data, so only that one is retried after
 		// a delay.
 		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootstrapRetryDelay
-		wanted = s.startBlocked() || heldForData(st) && due && s.wantsBootstrap()
+		wanted = s.startBlocked() || (heldForData(st) && due && s.wantsBootstrap())
 	}
 }
 
@@ -138,7 +139,8 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 // be corrected or the network may recover. The node never starts with other data. It returns the settings of its last
 // attempt.
 func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
-	reported, began := "", s.now()
+	reported := ""
+	began := s.now()
 	pauses := backoff.Backoff{First: s.bootstrapRetryDelay, Max: maxBootstrapRetryDelay}
 	for {
 		tried := s.cfg().Bootstrap
@@ -155,7 +157,8 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			s.node.Changing.Unlock()
 			return tried
 		}
-		text, pause := err.Error(), pauses.Next()
+		text := err.Error()
+		pause := pauses.Next()
 		s.blockStart("its initial data could not be installed: %s", text)
 		log := s.log
 		if defect, found := errors.AsType[defectError](err); found {
@@ -225,7 +228,9 @@ func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {
 		data, err := s.fetchInitial(ctx, plan.Source, v.bootstrap)
 		if errors.Is(err, errNoLatest) {
 			s.log.Info("there is no chain snapshot in the repository yet", "repository", s.repository())
-			v.bootstrap.Latest, v.bootstrap.Backup, v.bootstrap.Snapshot = false, "", ""
+			v.bootstrap.Latest = false
+			v.bootstrap.Backup = ""
+			v.bootstrap.Snapshot = ""
 			return s.bootstrapFrom(ctx, v)
 		}
 		own, better := v.betterThanFetched(data, err)
@@ -259,7 +264,8 @@ func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {
 // It picks a local snapshot if the source turns out to be older, or could not be fetched.
 func (v survey) betterThanFetched(data initialData, failure error) (own startplan.Plan, better bool) {
 	f := v.bootstrapFacts()
-	f.Initial.Made, f.Backup = time.Time{}, startplan.Backup{}
+	f.Initial.Made = time.Time{}
+	f.Backup = startplan.Backup{}
 	own = startplan.Choose(f)
 	if own.Source != startplan.LocalSnapshot || own.Snapshot.Path == v.bootstrap.Snapshot {
 		return own, false

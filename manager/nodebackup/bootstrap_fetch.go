@@ -174,7 +174,7 @@ func (s *starter) latestSnapshotID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	all = slices.DeleteFunc(all, func(i backup.Info) bool {
-		return i.Meta.Kind != fsm.CopiesSnapshot || chain != "" && i.Meta.ChainID != chain
+		return i.Meta.Kind != fsm.CopiesSnapshot || (chain != "" && i.Meta.ChainID != chain)
 	})
 	for _, i := range all {
 		if i.Meta.ChainID != all[0].Meta.ChainID {

@@ -68,7 +68,8 @@ func (s *starter) install(ctx context.Context, source startplan.Source, data ini
 			return err
 		}
 	}
-	l, file := v.logs, describeSnapshot(data.snapshot)
+	l := v.logs
+	file := describeSnapshot(data.snapshot)
 	compatible := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.compatible(file)
 	if l.Kept() && !compatible {
 		return bootstrapMismatch(l, data.label)
@@ -76,7 +77,7 @@ func (s *starter) install(ctx context.Context, source startplan.Source, data ini
 	if data.snapshot != "" {
 		s.warnIfStateMayNotFit(data.snapshot)
 	}
-	if l.Kept() || compatible && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean() {
+	if l.Kept() || (compatible && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean()) {
 		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
 		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}

@@ -94,7 +94,8 @@ func (b *bucketRules) run(ctx context.Context) {
 }
 
 func (b *bucketRules) refresh(ctx context.Context) {
-	before, now := b.found.Load(), map[string]harmfulRule{}
+	before := b.found.Load()
+	now := map[string]harmfulRule{}
 	b.mu.Lock()
 	names := slices.AppendSeq(b.due, maps.Keys(before))
 	b.due = nil

@@ -99,10 +99,12 @@ func (b *backups) runTrial(
 	if snapshot != "" {
 		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis together with a snapshot
 	}
-	limit, size := b.cfg().Backup.TrialLimit.D(), nodedata.SizeOf(dir)
+	limit := b.cfg().Backup.TrialLimit.D()
+	size := nodedata.SizeOf(dir)
 	bounded, cancel := hang.WithTimeout(ctx, limit, context.DeadlineExceeded, func() time.Duration {
 		before := size
-		if size = nodedata.SizeOf(dir); size > before { // the node is building its state
+		size = nodedata.SizeOf(dir)
+		if size > before { // the node is building its state
 			return 0
 		}
 		return limit
@@ -176,7 +178,8 @@ func (b *backups) sweep(
 		}
 	})
 	if errors.Is(err, backup.ErrNoRepository) && !t.Known { // nothing was ever stored there
-		swept.Gone, err = keep.Drop, nil
+		swept.Gone = keep.Drop
+		err = nil
 	}
 	if err != nil {
 		return "", err

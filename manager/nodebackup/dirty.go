@@ -40,7 +40,8 @@ const (
 
 // dirtyReason implements Runner.Dirty.
 func (s *starter) dirtyReason() (reason string, restore bool) {
-	st, d := s.node.Supervisor.Status(), s.dirty.Load()
+	st := s.node.Supervisor.Status()
+	d := s.dirty.Load()
 	if heldForData(st) {
 		if s.heldForRestore.Load() {
 			return "its state is missing", true
@@ -146,7 +147,7 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup
 	f.Backup = startplan.Backup{}
 	local := startplan.Choose(f)
-	if local.Source == startplan.Nothing || local.Source == startplan.Replay && backup.Preferred { // see recoverPolicy
+	if local.Source == startplan.Nothing || (local.Source == startplan.Replay && backup.Preferred) { // see recoverPolicy
 		return false
 	}
 	s.log.Warn("the node's database is dirty, and restoring a backup is faster than a local rebuild",
@@ -172,7 +173,8 @@ func (s *starter) replay() (busy bool) {
 		return false
 	}
 	l, err := readLogs(s.paths)
-	c, state := l.blocks, cmp.Or(stateAfter(*s.node.Supervisor.Status().LastExit), startplan.Dirty)
+	c := l.blocks
+	state := cmp.Or(stateAfter(*s.node.Supervisor.Status().LastExit), startplan.Dirty)
 	plan := startplan.Choose(startplan.Facts{State: state, Log: l.blockLog(), History: l.History})
 	if err != nil || plan.Source != startplan.Replay {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,

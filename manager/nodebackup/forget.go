@@ -23,7 +23,7 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if needed(id) || unsettled && pending.Operation != 0 && pending.Backup == id { // the next operation uses it
+		if needed(id) || (unsettled && pending.Operation != 0 && pending.Backup == id) { // the next operation uses it
 			continue
 		}
 		for _, path := range nodedata.Glob(b.paths.Journal(operationsFolder, id), "*.json") {

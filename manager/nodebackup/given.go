@@ -119,14 +119,15 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	if err != nil && t.in != nil && ctx.Err() == nil && !onDisk && !errors.Is(err, errNoRoom) {
 		err = defectError{err}
 	}
-	downloaded := t.in != nil && t.in.Fetched || errors.Is(err, download.ErrChecksum)
+	downloaded := (t.in != nil && t.in.Fetched) || errors.Is(err, download.ErrChecksum)
 	switch {
 	case err == nil:
 		u.last = unpackResult{from: u.last.from, file: u.last.file, ready: path, readyAt: u.now()}
 	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && sha256 != "":
 		return err // a retry is cheap, or reuses this download
 	default:
-		u.last.defect, u.last.defectAt = err, u.now()
+		u.last.defect = err
+		u.last.defectAt = u.now()
 		u.last.defects++
 	}
 	return cmp.Or(err, os.RemoveAll(dir))
@@ -138,7 +139,8 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	reported := ""
 	return func(done, size int64, text string) {
 		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
-			last, reported = now, text
+			last = now
+			reported = text
 			u.log.Info(firststart.FetchingMessage, "from", name, "step", text,
 				"done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}

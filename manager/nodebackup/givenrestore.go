@@ -139,7 +139,8 @@ func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string,
 func transferProgress(report progressFunc) func(done, size int64, text string) {
 	reached := 0
 	return func(done, size int64, text string) {
-		percent, amount := 0, meter.FormatSize(done)
+		percent := 0
+		amount := meter.FormatSize(done)
 		if size > 0 {
 			percent, amount = int(50*done/size), amount+" of "+meter.FormatSize(size)
 		}

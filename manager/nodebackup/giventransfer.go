@@ -72,7 +72,8 @@ func (t *transfer) reserveSpace(bytes int64) error {
 	}
 	t.options.Report(at, t.in.Size, unpacking)
 	t.used += bytes
-	if t.left -= bytes; t.left >= 0 {
+	t.left -= bytes
+	if t.left >= 0 {
 		return nil
 	}
 	t.left = 0

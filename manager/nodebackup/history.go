@@ -59,7 +59,7 @@ func (l logs) compatible(f node.SnapshotFile) bool {
 
 // accepts reports whether a backup can be restored without losing history.
 func (l logs) accepts(b fsm.Backup) bool {
-	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.compatible(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
+	return !l.Kept() || (b.Copies == fsm.CopiesSnapshot && l.compatible(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID}))
 }
 
 // mismatchError rejects a source that would shorten the node's history.
@@ -78,12 +78,14 @@ func describeSnapshot(path string) node.SnapshotFile {
 	if info, err := os.Stat(path); err == nil {
 		f.Size = info.Size()
 	}
-	if f.Num, f.ID = snapshotfile.Block(path); f.Num != 0 {
+	f.Num, f.ID = snapshotfile.Block(path)
+	if f.Num != 0 {
 		return f
 	}
 	if id := nodedata.SnapshotID(path); id != "" {
 		num, _ := strconv.ParseUint(id[:8], 16, 32) // an id is valid hex
-		f.Num, f.ID = uint32(num), id
+		f.Num = uint32(num)
+		f.ID = id
 	}
 	return f
 }
@@ -129,7 +131,7 @@ func (s *starter) recordRejection(exit node.Exit, swap nodedata.Swap) {
 	s.forgetRepairedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
 		r := rejectionOf(s.paths.Layout())
-		r.restoreFailed = known != nil && known.restoreFailed || swap.Operation != 0 && !isUnlinkable(exit)
+		r.restoreFailed = (known != nil && known.restoreFailed) || (swap.Operation != 0 && !isUnlinkable(exit))
 		s.rejection.Store(&r)
 	}
 }
@@ -163,7 +165,8 @@ func (s *starter) reportHistory(ctx context.Context) {
 		s.history.Store(report)
 		s.updateForecast(st)
 		if unused := s.unusedSnapshotsReason(report.Folder); unused != lastLogged {
-			if lastLogged = unused; unused != "" {
+			lastLogged = unused
+			if unused != "" {
 				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
 			}
 		}
@@ -226,8 +229,8 @@ func (s *starter) needsSnapshot(st node.Status, l logs) bool {
 	case node.StateFailed, node.StateBackoff:
 		v, _ := s.surveyLocked() // on error, all snapshots are incompatible
 		source := v.localPlan(nil).Source
-		return !l.blocks.Memory && source == startplan.Nothing ||
-			st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot
+		return (!l.blocks.Memory && source == startplan.Nothing) ||
+			(st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot)
 	case node.StateStarting:
 		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < startAttemptWindow
 	default:

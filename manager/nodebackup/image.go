@@ -38,7 +38,8 @@ func (b *backups) takeImage(ctx context.Context, dir string, j *journal, report 
 		b.step("take the image")
 	}
 	if err == nil {
-		j.Folder, j.Sizes = image, sizes
+		j.Folder = image
+		j.Sizes = sizes
 		return true, nil
 	}
 	if ctx.Err() != nil {
@@ -105,6 +106,7 @@ func (b *backups) dropImage(j *journal) error {
 		return fmt.Errorf("delete the local copy: %w", err)
 	}
 	_ = os.Remove(filepath.Dir(j.Image)) // only if empty
-	j.Image, j.Sizes = "", nil
+	j.Image = ""
+	j.Sizes = nil
 	return b.save(j, "drop the image")
 }

@@ -94,7 +94,8 @@ func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 // hasFiles reports whether there is a file below a folder, which may be a link. A missing folder has none.
 func hasFiles(dir string) (found bool) {
 	_ = filepath.WalkDir(dir+"/", func(_ string, entry fs.DirEntry, err error) error {
-		if found = err == nil && !entry.IsDir(); found {
+		found = err == nil && !entry.IsDir()
+		if found {
 			return fs.SkipAll
 		}
 		return nil

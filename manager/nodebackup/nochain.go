@@ -72,7 +72,8 @@ func (s *starter) missingSourceReason(since time.Time) string {
 func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	var seen string
 	var since time.Time
-	heldAt, text := s.now(), noChainMessage+l.Data
+	heldAt := s.now()
+	text := noChainMessage + l.Data
 	if c, err := l.Holds(); err == nil && !c.Empty() {
 		text = "it has blocks but no state"
 	}
@@ -87,7 +88,8 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 			return missing
 		}
 		if now := nodedata.Fingerprint(l.Blocks, l.State); now != seen {
-			seen, since = now, s.now()
+			seen = now
+			since = s.now()
 		}
 		if s.now().Sub(since) < copyQuietPeriod {
 			return "its chain data is still being copied"

@@ -49,7 +49,7 @@ type oneOffs []oneOff
 // plain, so that nodeos rejects it.
 func splitOneOffs(args []string) (plain []string, oneOffArgs oneOffs) {
 	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
-		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
+		return o.Is(oneOffsWithValue...) || (o.Is(oneOffSwitches...) && len(o.Values) == 0)
 	})
 	for _, o := range matching {
 		oneOffArgs = append(oneOffArgs, oneOff{"--" + o.Name, o.Value()})
@@ -77,7 +77,8 @@ func (all oneOffs) path(name string) string {
 
 func (all oneOffs) args() (args []string) {
 	for _, o := range all {
-		if args = append(args, o.name); o.value != "" {
+		args = append(args, o.name)
+		if o.value != "" {
 			args = append(args, o.value)
 		}
 	}
@@ -114,8 +115,8 @@ func (all oneOffs) omitReason(name string, s oneOffFacts) string {
 			return "it applies only to a hard replay"
 		}
 	case optSnapshot:
-		replays := all.has(optReplay) && all.omitReason(optReplay, s) == "" ||
-			all.has(optHardReplay) && all.omitReason(optHardReplay, s) == ""
+		replays := (all.has(optReplay) && all.omitReason(optReplay, s) == "") ||
+			(all.has(optHardReplay) && all.omitReason(optHardReplay, s) == "")
 		if s.data.Memory && (!replays || !loads) {
 			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}

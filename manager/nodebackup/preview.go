@@ -63,24 +63,31 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		err = o.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	case from == startplan.Named:
-		o.Text, o.Unseen = "the "+sourceLabel(b), true
+		o.Text = "the " + sourceLabel(b)
+		o.Unseen = true
 	case from == startplan.LocalSnapshot:
-		o.Text, o.File, o.Own = fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path, true
+		o.Text = fromSnapshotFile + plan.Snapshot.Path
+		o.File = plan.Snapshot.Path
+		o.Own = true
 	case !data.Memory && !facts.Initial.New && !facts.WritesHistory && from != startplan.Replay && v.mayRestore():
-		o.Text, o.Unseen = "the newest backup or source in the configuration", true
+		o.Text = "the newest backup or source in the configuration"
+		o.Unseen = true
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):
 		err = hint.New("the node has blocks but no state, and nothing to rebuild it from",
 			supplySnapshotHint+s.Layout().Snapshots)
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
 	case from == startplan.Latest:
-		o.Text, o.Unseen = "the newest chain snapshot in the repository", true
+		o.Text = "the newest chain snapshot in the repository"
+		o.Unseen = true
 	case from == startplan.Archive:
 		err = o.setFile("bootstrap.archive", "the archive", b.Archive, nil)
 	case from == startplan.Script:
-		o.Text, o.Unseen = "the output of "+b.Script, true
+		o.Text = "the output of " + b.Script
+		o.Unseen = true
 		if err = c.CheckProgram(b.Script); err != nil {
-			o.Text, err = "the output of a script", fmt.Errorf("bootstrap.script: %w", err)
+			o.Text = "the output of a script"
+			err = fmt.Errorf("bootstrap.script: %w", err)
 		}
 	case from == startplan.Genesis:
 		o.Genesis, err = b.Genesis, o.setFile("bootstrap.genesis", "the genesis", b.Genesis, nil)
@@ -99,15 +106,18 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 
 // setFile sets the origin to name, the path or URL in config setting key. check may be nil.
 func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) error {
-	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
+	o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"
+	if o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}
 	if err := redact.CheckPath(name); err != nil {
-		o.Text, o.File = kind, redact.Hidden
+		o.Text = kind
+		o.File = redact.Hidden
 		return fmt.Errorf("%s cannot be read: %s: %w", kind, key, err)
 	}
-	o.Text, o.File = kind+" "+name, name
+	o.Text = kind + " " + name
+	o.File = name
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a file", o.Text)
 	}

@@ -34,7 +34,8 @@ func (v survey) crashFacts() startplan.Facts {
 
 // recoveryBlocker returns why the node could not recover from a crash by itself, or "" if it could.
 func (v survey) recoveryBlocker() string {
-	plan, last := startplan.Choose(v.crashFacts()), v.logs.blocks.Last
+	plan := startplan.Choose(v.crashFacts())
+	last := v.logs.blocks.Last
 	behind := last - min(last, plan.Snapshot.Block)
 	switch source := plan.Source; {
 	case source == startplan.Nothing && v.logs.Kept():
@@ -97,7 +98,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		text = fmt.Sprintf("after a crash the node loads %s, which is %s old, and %s",
 			plan.Snapshot.Path, age.Round(time.Second), describeCatchUp(plan, v.logs.blockLog()))
 		every := c.SnapshotInterval(time.Hour) // the write time is unknown here, so assume the longest interval
-		slow = every > 0 && age > 2*every || v.recoveryBlocker() != ""
+		slow = (every > 0 && age > 2*every) || v.recoveryBlocker() != ""
 	case plan.Source == startplan.Replay:
 		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)
 		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplayThreshold

@@ -138,7 +138,8 @@ const maxWorkerAttempts = 3
 func (r *repositories) run(
 	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
 ) error {
-	delivered, percent := false, from
+	delivered := false
+	percent := from
 	line := func(l worker.Line) {
 		switch {
 		case l.Progress != nil && report != nil:
@@ -222,7 +223,8 @@ func (r *repositories) checkReady(ctx context.Context, t operations.BackupTask, 
 	if err != nil {
 		return err
 	}
-	j.Create, j.Source = !t.Known, &backup.Source{Meta: backup.Meta{ChainID: t.ChainID}}
+	j.Create = !t.Known
+	j.Source = &backup.Source{Meta: backup.Meta{ChainID: t.ChainID}}
 	return r.run(ctx, j, report, 0, 0, nil)
 }
 
@@ -368,7 +370,8 @@ func (r *repositories) prove(ctx context.Context, list []fsm.Backup, report prog
 	if err != nil {
 		return nil, err
 	}
-	at, refused := map[string]int{}, make([]error, len(list))
+	at := map[string]int{}
+	refused := make([]error, len(list))
 	for i, b := range list {
 		job.IDs = append(job.IDs, b.ID)
 		at[b.ID] = i

@@ -124,7 +124,8 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if dropState {
 		tx := b.data.Lock()
 		err = tx.DeleteState()
-		if tx.Unlock(); err != nil {
+		tx.Unlock()
+		if err != nil {
 			return errors.Join(err, b.start(ctx))
 		}
 	}
@@ -175,11 +176,11 @@ func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (
 		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
 			"set blocks-retained-dir, as on the member that made the backup")
 	}
-	if snapshot == "" && node.SameDisk(l.State, staging) || b.space.stateShortageFor(describeSnapshot(snapshot).Size) == "" {
+	if (snapshot == "" && node.SameDisk(l.State, staging)) || b.space.stateShortageFor(describeSnapshot(snapshot).Size) == "" {
 		return false, nil
 	}
 	st := b.node.Supervisor.Status()
-	if t.Auto || st.PID == 0 && st.LastExit != nil && st.LastExit.Dirty() {
+	if t.Auto || (st.PID == 0 && st.LastExit != nil && st.LastExit.Dirty()) {
 		return true, nil
 	}
 	fallback, err := b.newestUsable()
@@ -240,7 +241,7 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 // manual restore may drop the node's history, and only if it is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
-	return !b.paths.History().Kept() || !t.Auto && last != nil && isUnlinkable(*last)
+	return !b.paths.History().Kept() || (!t.Auto && last != nil && isUnlinkable(*last))
 }
 
 // startWithoutLog replaces all of the node's data, not just its state, and starts the node.

@@ -222,7 +222,9 @@ func (b *backups) recordRequest(ctx context.Context) error {
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
 	return b.updateRequest(func(o *snapshotRequest) {
-		o.Head, o.Scheduled, o.Existing = info.HeadNum, scheduled, nil
+		o.Head = info.HeadNum
+		o.Scheduled = scheduled
+		o.Existing = nil
 		for _, f := range before.Snapshots {
 			o.Existing = append(o.Existing, f.Path)
 		}
@@ -278,7 +280,9 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 func (b *backups) writeSnapshot(ctx context.Context) error {
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
-	begun, dir, result := time.Now(), b.paths.Layout().Snapshots, make(chan error, 1)
+	begun := time.Now()
+	dir := b.paths.Layout().Snapshots
+	result := make(chan error, 1)
 	go func() {
 		defer stop()
 		result <- b.makeSnapshot(writing)

@@ -18,7 +18,7 @@ func (b *backups) makeRoomForSnapshot() error {
 	for n := len(b.paths.LocalSnapshots()); ; n-- {
 		err := b.space.checkSnapshot(b.lastSnapshotSize())
 		short, ok := errors.AsType[*shortage](err)
-		if !ok || n <= 1 || short.missing() > b.data.SurplusBytes() && short.free >= short.reserved {
+		if !ok || n <= 1 || (short.missing() > b.data.SurplusBytes() && short.free >= short.reserved) {
 			return err
 		}
 		b.data.ExpireSnapshots(n - 1)

@@ -93,14 +93,16 @@ func (s *shortage) details() string {
 
 // check returns a *shortage if the work does not fit, or another error if measuring fails.
 func (d diskSpace) check(w work) error {
-	memory, usesMemory := w.memory, w.memory > 0
+	memory := w.memory
+	usesMemory := w.memory > 0
 	var names []string
 	for _, n := range sumByDisk(w.needs) {
 		if err := d.checkDisk(w, n); err != nil {
 			return err
 		}
 		if inMemory(n.dir) {
-			memory, usesMemory = memory+n.bytes, true
+			memory += n.bytes
+			usesMemory = true
 		}
 		names = append(names, n.label)
 	}
@@ -181,7 +183,9 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 	if err := d.check(w); err != nil {
 		return err
 	}
-	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, measured free space reflects the usage
+	// from now on, measured free space reflects the usage
+	w.needs = slices.Clone(w.needs)
+	w.memory = min(w.memory, 1)
 	for i := range w.needs {
 		w.needs[i].bytes = 0
 	}

@@ -24,7 +24,7 @@ func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshotSize())
 	err := d.checkNewState(s, bytes, otherWrites)
 	mayBeCompressed := s.mode == modeMapped && s.file > 0 // the file system may compress it
-	if err == nil || s.running || measured && !mayBeCompressed {
+	if err == nil || s.running || (measured && !mayBeCompressed) {
 		return err
 	}
 	if d.checkNewState(s, times(snapshot, minStateRatio), otherWrites) != nil {
@@ -37,7 +37,8 @@ func (d diskSpace) checkStateFrom(snapshot int64, otherWrites ...need) error {
 // checkNewState checks the free space for a state that replaces the current one.
 func (d diskSpace) checkNewState(s stateSize, bytes int64, otherWrites []need) error {
 	w := work{needs: otherWrites, mayUseSwap: true, ignoresMemory: !s.running}
-	current, label := s.file, "the new state"
+	current := s.file
+	label := "the new state"
 	if s.running {
 		current = s.bytes()
 	}

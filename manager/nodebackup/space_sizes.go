@@ -122,7 +122,8 @@ func (d diskSpace) rememberedSize() (bytes int64) {
 
 // rememberSize stores the size that nodeos reports, whenever it has changed by more than 1%.
 func (d diskSpace) rememberSize() error {
-	now, before := d.reportedSize(), d.rememberedSize()
+	now := d.reportedSize()
+	before := d.rememberedSize()
 	if now == 0 || max(now-before, before-now) <= before/100 {
 		return nil
 	}

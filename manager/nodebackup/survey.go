@@ -65,7 +65,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	if v.logs.blocks.Empty() {
 		f.Initial = v.initialSource()
 		allBlocks := f.Initial.Source == startplan.Genesis || f.Initial.Source == startplan.Archive ||
-			f.Initial.Source == startplan.Arguments && !v.oneOffArgs.has(optSnapshot)
+			(f.Initial.Source == startplan.Arguments && !v.oneOffArgs.has(optSnapshot))
 		f.WritesHistory = v.paths.WritesHistory(allBlocks)
 	}
 	return f
@@ -90,7 +90,8 @@ func (v survey) bootstrapFacts() startplan.Facts {
 // localPlan picks a source on this host. The snapshots in tried already failed to load against this block log.
 func (v survey) localPlan(tried []string) startplan.Plan {
 	f := v.facts(startplan.Dirty)
-	f.Backup, f.Initial = startplan.Backup{}, startplan.Initial{}
+	f.Backup = startplan.Backup{}
+	f.Initial = startplan.Initial{}
 	for i := range f.Snapshots {
 		f.Snapshots[i].Tried = slices.Contains(tried, f.Snapshots[i].Path)
 	}
@@ -148,7 +149,8 @@ func (v survey) mayRestore() bool {
 // bestBackup returns the backup that an automatic restore would use, or the zero value if there is none.
 func (v survey) bestBackup() fsm.Backup {
 	c := v.paths.Config()
-	repositories, version := c.Backup.Writable(), v.cluster.Members[c.Manager.ID].Node
+	repositories := c.Backup.Writable()
+	version := v.cluster.Members[c.Manager.ID].Node
 	usable := func(b fsm.Backup) bool {
 		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) &&
 			v.logs.accepts(b)
@@ -183,7 +185,7 @@ func describeBackup(b fsm.Backup) startplan.Backup {
 func (v survey) candidate(b fsm.Backup) startplan.Backup {
 	c := describeBackup(b)
 	c.Preferred = v.paths.Config().Backup.AutoRestore == config.RestoreFirst
-	c.Late = v.restoreTimedOut || !c.Preferred && v.restoreHasFailed()
+	c.Late = v.restoreTimedOut || (!c.Preferred && v.restoreHasFailed())
 	return c
 }
 
@@ -205,7 +207,8 @@ func (v survey) initialSource() startplan.Initial {
 	initialFrom := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{Source: kind, Made: made, New: !v.isApplied(kind)}
 	}
-	named, gone := initialFrom(startplan.Named, time.Time{}), false
+	named := initialFrom(startplan.Named, time.Time{})
+	gone := false
 	switch {
 	case b.Backup != "" || !b.SnapshotFile():
 	case source.IsURL(b.Snapshot):
@@ -214,7 +217,7 @@ func (v survey) initialSource() startplan.Initial {
 		named.Made, gone = modTime(b.Snapshot), nodedata.Missing(b.Snapshot)
 	}
 	switch {
-	case sourceLabel(b) != "" && (named.New || !gone && !b.Latest):
+	case sourceLabel(b) != "" && (named.New || (!gone && !b.Latest)):
 		return named
 	case b.Latest:
 		return initialFrom(startplan.Latest, assumedTime)
