@@ -38,7 +38,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	case node.IsStateFile(name):
 		return folder == "" || folder == "reversible/", false
-	case !f.info.Mode().IsRegular() || block == nil && !historyFile.MatchString(name):
+	case !f.info.Mode().IsRegular() || (block == nil && !historyFile.MatchString(name)):
 		return false, false
 	case reproducible:
 		return true, false
@@ -87,17 +87,20 @@ func removeEmpty(dir string) {
 // reproducible reports whether the new data in the named folder can be fetched again, from its source or from peers.
 // That is uncertain until the node has started, because an operator may have copied data in to fix a failing start.
 func (s *Swap) reproducible(name string) bool {
-	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving)
+	return s.Up || (slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving))
 }
 
 // clearNewData removes the new data from the named folder. It deletes what is expendable and sets the rest aside. The
 // caller holds m.mu.
 func (m *Mover) clearNewData(name string) error {
 	s := m.swap
-	dir, entries, aside := m.paths.Data(), []string{name}, m.paths.Data(AsideFolder)
+	dir := m.paths.Data()
+	entries := []string{name}
+	aside := m.paths.Data(AsideFolder)
 	var err error
 	if fixed := s.Fixed[name]; fixed != "" {
-		dir, aside = fixed, filepath.Join(fixed, innerAsideFolder)
+		dir = fixed
+		aside = filepath.Join(fixed, innerAsideFolder)
 		entries, err = s.contents(name, dir)
 	}
 	if err != nil {
@@ -137,7 +140,8 @@ func (m *Mover) setAside(dir string, entries []string, to string) error {
 
 // asideName returns an unused name for a set-aside folder: the time and a suffix.
 func (m *Mover) asideName(suffix string) string {
-	stamp, folders := m.now().UTC().Format(asideTimeLayout), m.asideFolders()
+	stamp := m.now().UTC().Format(asideTimeLayout)
+	folders := m.asideFolders()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
 		if !slices.ContainsFunc(folders, func(folder string) bool { return Exists(filepath.Join(folder, name)) }) {
 			return name
@@ -147,12 +151,14 @@ func (m *Mover) asideName(suffix string) string {
 
 // asideFolders returns all folders that may hold set-aside data.
 func (m *Mover) asideFolders() []string {
-	d, all := m.paths.Dirs(), []string{m.paths.Data(AsideFolder)}
+	d := m.paths.Dirs()
+	all := []string{m.paths.Data(AsideFolder)}
 	for _, dir := range []string{
 		d.State, d.Blocks, d.RetainedBlocks, d.StateHistory, cmp.Or(d.RetainedHistory, d.StateHistory), d.Traces,
 		m.paths.Data("state"), m.paths.Data("blocks"), m.paths.Data("state-history"), m.paths.LocalFolder(),
 	} {
-		if dir = filepath.Join(nodedirs.Resolve(dir), innerAsideFolder); !slices.Contains(all, dir) {
+		dir = filepath.Join(nodedirs.Resolve(dir), innerAsideFolder)
+		if !slices.Contains(all, dir) {
 			all = append(all, dir)
 		}
 	}
@@ -201,7 +207,8 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 			if !settled || ctx.Err() != nil {
 				continue
 			}
-			path, left := filepath.Join(folder, name), m.paths.Config().Backup.KeepOld.D()-m.now().Sub(at)
+			path := filepath.Join(folder, name)
+			left := m.paths.Config().Backup.KeepOld.D() - m.now().Sub(at)
 			if strings.HasSuffix(name, SuffixDirty) {
 				left = 0 // nodeos cannot load it
 			}
@@ -235,7 +242,7 @@ func (m *Mover) irreplaceable(dir string, unexpired bool) []file {
 	}
 	return slices.DeleteFunc(filesIn(dir), func(f file) bool {
 		now, soon := m.expendable(f, false)
-		return now || soon && unexpired
+		return now || (soon && unexpired)
 	})
 }
 
@@ -306,7 +313,8 @@ func (m *Mover) Run(ctx context.Context) {
 		case <-m.wake:
 		case <-ctx.Done():
 		}
-		if timer.Stop(); ctx.Err() != nil {
+		timer.Stop()
+		if ctx.Err() != nil {
 			return
 		}
 	}

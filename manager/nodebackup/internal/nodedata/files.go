@@ -48,7 +48,7 @@ type file struct {
 // filesIn lists the files below a folder, and the folders that cannot be read.
 func filesIn(dir string) (all []file) {
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) || err == nil && e.IsDir() {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && e.IsDir()) {
 			return nil
 		}
 		f := file{path: path}
@@ -88,7 +88,8 @@ func Fingerprint(dirs ...string) string {
 	var b strings.Builder
 	for _, dir := range dirs {
 		for _, f := range filesIn(nodedirs.Resolve(dir)) {
-			if b.WriteString(f.path); f.info != nil {
+			b.WriteString(f.path)
+			if f.info != nil {
 				fmt.Fprintln(&b, f.info.Size(), Allocated(f.info), f.info.ModTime().UnixNano())
 			}
 		}

@@ -93,7 +93,7 @@ func (m *Mover) MakeFolder(dir string) error {
 // SyncTree fsyncs everything that another process wrote below a folder.
 func (m *Mover) SyncTree(dir string) error {
 	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || !e.IsDir() && !e.Type().IsRegular() {
+		if err != nil || (!e.IsDir() && !e.Type().IsRegular()) {
 			return err
 		}
 		return m.sync(path)

@@ -41,11 +41,13 @@ func (m *Mover) relocate(s *Swap) {
 
 // rebase replaces the former data folder and home in a swap's paths.
 func (m *Mover) rebase(s *Swap) {
-	from, to := filepath.Dir(filepath.Dir(s.Aside)), m.paths.Data()
+	from := filepath.Dir(filepath.Dir(s.Aside))
+	to := m.paths.Data()
 	home := m.paths.Config().Manager.Home
 	if within(to, home) {
 		if formerHome, ok := strings.CutSuffix(from, strings.TrimPrefix(to, home)); ok {
-			from, to = formerHome, home
+			from = formerHome
+			to = home
 		}
 	}
 	paths := []*string{&s.Aside, &s.Staging, &s.Snapshot, &s.Genesis}

@@ -47,7 +47,7 @@ func (m *Mover) isShortLog(dir string) bool {
 	blocks := int64(0)
 	for _, e := range entries {
 		name := blockFile.FindStringSubmatch(e.Name())
-		if name == nil || name[3] != "log" || name[1] == "blocks" && c.Pruned {
+		if name == nil || name[3] != "log" || (name[1] == "blocks" && c.Pruned) {
 			continue
 		}
 		index, err := os.Stat(filepath.Join(dir, name[1]+".index"))
@@ -62,7 +62,8 @@ func (m *Mover) isShortLog(dir string) bool {
 // blocksIn inspects the block log and the strides in a set-aside folder.
 func blocksIn(dir string) (node.Contents, error) {
 	layout := node.DefaultLayout(dir)
-	layout.Blocks, layout.Retained = dir, dir
+	layout.Blocks = dir
+	layout.Retained = dir
 	return layout.Holds()
 }
 

@@ -122,7 +122,7 @@ func (s *Swap) contents(name, dir string) ([]string, error) {
 	onlyState := name == "state" && (!s.hasStagedData() || s.Shared)
 	return slices.DeleteFunc(list, func(entry string) bool {
 		path := filepath.Join(dir, entry)
-		return entry == "lost+found" || onlyState && !node.IsStateFile(entry) ||
+		return entry == "lost+found" || (onlyState && !node.IsStateFile(entry)) ||
 			slices.ContainsFunc(s.Spared, func(spared string) bool { return spared == path || within(spared, path) })
 	}), err
 }
@@ -181,7 +181,8 @@ func (m *Mover) emptyFixed(name string) error {
 
 // fillFixed moves a fixed folder's new contents into place.
 func (m *Mover) fillFixed(name string) error {
-	dir, staging := m.swap.Fixed[name], filepath.Join(m.swap.Staging, name)
+	dir := m.swap.Fixed[name]
+	staging := filepath.Join(m.swap.Staging, name)
 	list, err := contentsOf(staging)
 	if err != nil {
 		return err
@@ -209,7 +210,8 @@ func (m *Mover) restoreFixed(name string) error {
 			return err
 		}
 		for _, entry := range list {
-			at, to := filepath.Join(dir, entry), filepath.Join(s.Staging, name, entry)
+			at := filepath.Join(dir, entry)
+			to := filepath.Join(s.Staging, name, entry)
 			if s.State == Moving && slices.Contains(s.New, name) && !Exists(to) {
 				if err := m.move(at, to); err != nil {
 					return err

@@ -41,7 +41,8 @@ func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error
 // SwitchSnapshot makes the uncommitted swap start from another chain snapshot, and records those that have failed.
 func (tx Tx) SwitchSnapshot(snapshot string, tried []string) error {
 	next := *tx.m.swap
-	next.Snapshot, next.Tried = snapshot, tried
+	next.Snapshot = snapshot
+	next.Tried = tried
 	return tx.m.writeSwap(&next, "another snapshot")
 }
 
