@@ -56,7 +56,8 @@ func Choose(f Facts) Plan {
 	plan := f.fromThisHost()
 	made := plan.Snapshot.Made
 	if f.prefersBackupTo(plan) {
-		plan, made = Plan{Source: Restore}, f.Backup.Made
+		plan = Plan{Source: Restore}
+		made = f.Backup.Made
 	}
 	if empty && initial.Source != Nothing && f.prefersInitialTo(plan, made) {
 		return initial
@@ -67,7 +68,7 @@ func Choose(f Facts) Plan {
 // fromThisHost returns the best rebuild that uses only local files.
 func (f Facts) fromThisHost() Plan {
 	usable := slices.DeleteFunc(slices.Clone(f.Snapshots), func(s Snapshot) bool {
-		return s.OtherFork || f.History.Kept() && (s.Tried || !Fits(f.Log, f.History, s))
+		return s.OtherFork || (f.History.Kept() && (s.Tried || !Fits(f.Log, f.History, s)))
 	})
 	slices.SortStableFunc(usable, func(a, b Snapshot) int { return cmp.Compare(b.Block, a.Block) })
 	if len(usable) == 0 {
@@ -119,7 +120,7 @@ func (l Log) Survives(b Backup) bool {
 	if b.Snapshot {
 		return Fits(l, nodehistory.History{}, Snapshot{Block: b.Block})
 	}
-	return l.Last == 0 || b.First != 0 && b.First <= l.First
+	return l.Last == 0 || (b.First != 0 && b.First <= l.First)
 }
 
 // worthDiscarding reports whether restoring b, which discards the block log, is better than rebuilding from localBlock,
@@ -157,7 +158,7 @@ func Fits(log Log, history nodehistory.History, s Snapshot) bool {
 	if s.Block == 0 { // block unknown; nodeos detects a snapshot past the log's end, but not a gap in the history
 		return history.Allows(log.Last)
 	}
-	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last
+	continues := log.Last == 0 || (log.First <= s.Block+1 && s.Block <= log.Last)
 	return continues && !s.OtherFork && history.Allows(s.Block)
 }
 
