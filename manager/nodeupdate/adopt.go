@@ -54,8 +54,12 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	if isRelay(settings) {
 		b = withLegacyDefaults(k, b, u.permittedConfig().Logging)
 	}
-	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
-		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
+	u.outdated = err != nil || !k.StartedWith(b.Text, b.logging)
+	if !u.outdated {
+		ini = b.Text
+		logging = b.logging
+		err1 = nil
+		err2 = nil
 	}
 	b.BLSKeys = providedKeys(ini, func(key, _ string) bool { return strings.HasPrefix(key, "PUB_BLS_") })
 	running := b
@@ -134,7 +138,8 @@ func withLegacyDefaults(k node.Kept, b builtFiles, loggers string) builtFiles {
 	debug, _ := node.BuildLogging([]byte(loggers)) // already validated when b was built
 	for _, text := range [][]byte{b.Text, bytes.Replace(b.Text, []byte(noClientLimit), nil, 1)} {
 		if k.StartedWith(text, debug) {
-			b.Text, b.logging = text, debug
+			b.Text = text
+			b.logging = debug
 		}
 	}
 	return b

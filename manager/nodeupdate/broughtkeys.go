@@ -50,14 +50,15 @@ func (u *Updater) inheritKeys() {
 	for _, key := range u.supplied.written {
 		u.setStanding(key, u.standing(key))
 	}
-	u.supplied.watches, u.supplied.advancedAt = map[string]*finalizerkey.Watch{}, u.opened
+	u.supplied.watches = map[string]*finalizerkey.Watch{}
+	u.supplied.advancedAt = u.opened
 }
 
 // standing returns a key's status, which determines whether the node may use it. Sandbox keys are always usable, since
 // they are generated with the chain. The caller holds u.mu.
 func (u *Updater) standing(key string) finalizerkey.Standing {
 	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
-	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.supplied.written, key) {
+	if u.Config().Sandbox || (s != finalizerkey.Taken && slices.Contains(u.supplied.written, key)) {
 		return finalizerkey.Own
 	}
 	return s
@@ -227,7 +228,7 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 		return false
 	}
 	alone := !slices.ContainsFunc(s.MemberIDs(), func(id string) bool { return id != me && s.Members[id].MaySign() })
-	needed := s.Lease.Open() && s.Lease.Holder == me || len(u.supplied.written) > 0
+	needed := (s.Lease.Open() && s.Lease.Holder == me) || len(u.supplied.written) > 0
 	if (alone || !needed) && !s.Cluster.Maintenance && !s.Members[me].Maintenance {
 		return true
 	}

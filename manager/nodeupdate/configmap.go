@@ -135,7 +135,8 @@ func (u *Updater) updateConfigMap(m kube.ConfigMap, file string, text []byte, er
 		close(u.configMapAnswered)
 	}
 	before := u.configMapState
-	if u.configMapState.problem = ""; err != nil {
+	u.configMapState.problem = ""
+	if err != nil {
 		u.configMapState.problem = err.Error()
 	} else {
 		u.configMapState.text = append([]byte{}, text...) // never nil
@@ -143,7 +144,7 @@ func (u *Updater) updateConfigMap(m kube.ConfigMap, file string, text []byte, er
 	if u.configMapState.problem != before.problem {
 		u.reportConfigMap(m, err)
 	}
-	if before.text == nil || err == nil && !bytes.Equal(before.text, text) {
+	if before.text == nil || (err == nil && !bytes.Equal(before.text, text)) {
 		select {
 		case u.configMapChanged <- struct{}{}:
 		default:

@@ -88,7 +88,8 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 	c := u.Config()
 	local = configuration{Path: c.Node.Path, Overlay: overlay, Args: slices.Clone(c.Node.Args),
 		Env: maps.Clone(c.Node.Env), Peers: slices.Clone(c.Node.Peers)}
-	local.Keys, local.Revision = u.signerKeys(previous), previous.Revision
+	local.Keys = u.signerKeys(previous)
+	local.Revision = previous.Revision
 	if u.outdated {
 		local.Revision++
 	}
@@ -153,9 +154,12 @@ func (c configuration) build(settings node.Settings, v version) (builtFiles, err
 	if err != nil {
 		return builtFiles{}, err
 	}
-	settings.Template, settings.Peers, settings.Args = text, c.Peers, slices.Concat(c.Args, v.Args)
+	settings.Template = text
+	settings.Peers = c.Peers
+	settings.Args = slices.Concat(c.Args, v.Args)
 	if isRelay(settings) {
-		settings.Template, buildLogging = withoutClientLimit(text, settings.Args), node.BuildRelayLogging
+		settings.Template = withoutClientLimit(text, settings.Args)
+		buildLogging = node.BuildRelayLogging
 	}
 	settings.Keys = c.signingKeys(settings.Keys)
 	b, err := node.Build(settings)
@@ -266,7 +270,8 @@ func openConfigs(dir string) (*configs, error) {
 // update applies a change to c.configIndex, persisting it first.
 func (c *configs) update(change func(*configIndex)) error {
 	next := c.configIndex
-	if change(&next); next.same(c.configIndex) {
+	change(&next)
+	if next.same(c.configIndex) {
 		return nil
 	}
 	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail

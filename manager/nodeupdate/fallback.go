@@ -16,7 +16,8 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	if u.Node.Supervisor == nil {
 		return
 	}
-	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
+	st := u.Node.Supervisor.Status()
+	me := u.Config().Manager.ID
 	if st.State == node.StateRunning {
 		u.noteFilled()
 	}
@@ -52,7 +53,8 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if st.State == node.StateRunning {
-		u.writtenWhileDown, u.keyTaken = "", false
+		u.writtenWhileDown = ""
+		u.keyTaken = false
 		if err := u.configs.update(func(k *configIndex) { k.Worked = u.view.Load().Config }); err != nil {
 			u.Log.Warn("cannot record which configuration the node started with", logkey.Err, err)
 		}
@@ -74,7 +76,8 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	me, k := u.Config().Manager.ID, u.configs.configIndex
+	me := u.Config().Manager.ID
+	k := u.configs.configIndex
 	introducedIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
 	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
 		!slices.ContainsFunc(s.Remembered(), introducedIt) {
@@ -90,7 +93,8 @@ func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	conf, k := u.adopted, u.configs.configIndex
+	conf := u.adopted
+	k := u.configs.configIndex
 	if !cannotStart(st) || k.Worked == k.Adopted || s.Cluster.Proven == nil || conf.Overlay != s.Cluster.Overlay {
 		return ""
 	}
@@ -119,5 +123,5 @@ func cannotStart(st node.Status) bool {
 	if st.LastExit != nil && st.LastExit.Dirty() {
 		return false
 	}
-	return st.State == node.StateFailed || st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.AtStart()
+	return st.State == node.StateFailed || (st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.AtStart())
 }

@@ -34,7 +34,7 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
-		s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != "" {
+		(s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != "") {
 		return nil
 	}
 	conf := u.adopted

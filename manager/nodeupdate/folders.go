@@ -69,13 +69,15 @@ func (u *Updater) recordEarlierStart(previous configuration) error {
 // checkFolders refuses a configuration and version that would replace a folder of data by an empty one. The caller
 // holds u.mu, unless nothing is running yet.
 func (u *Updater) checkFolders(c configuration, v version) error {
-	last, next := u.lastStores(), u.storesOf(c, v)
+	last := u.lastStores()
+	next := u.storesOf(c, v)
 	moves := last.MovesTo(next)
 	if len(moves) == 0 {
 		return u.checkLost(last, next)
 	}
 	first := moves[0]
-	oldData, newData := last["data-dir"], next["data-dir"]
+	oldData := last["data-dir"]
+	newData := next["data-dir"]
 	if nodedirs.Within(first.From, oldData) && !fsutil.SamePath(oldData, newData) {
 		first = nodedirs.Move{Option: "node.data_dir", What: first.What, From: oldData, To: newData}
 		moves = moves[:1]

@@ -62,7 +62,8 @@ func (u *Updater) acceptEmptyFolders(next nodedirs.Stores) {
 // noteFilled records the folders that the running node has filled since its start.
 func (u *Updater) noteFilled() {
 	u.mu.Lock()
-	stores, filled := u.lastStores(), u.configs.Filled
+	stores := u.lastStores()
+	filled := u.configs.Filled
 	u.mu.Unlock()
 	empty := maps.Clone(stores)
 	maps.DeleteFunc(empty, func(option, _ string) bool { return slices.Contains(filled, option) })

@@ -116,7 +116,8 @@ func (u *Updater) checkReplacements(ctx context.Context) {
 func (u *Updater) reportCheck(report *health.Stability, next program) {
 	report.Checks = report.Replaced
 	if verdict := u.lastProgramCheck.Load(); report.Checks && verdict != nil && verdict.files == next {
-		if report.CheckedFor = verdict.operation; verdict.err != nil {
+		report.CheckedFor = verdict.operation
+		if verdict.err != nil {
 			report.Refusal = verdict.err.Error()
 		}
 	}

@@ -152,7 +152,7 @@ func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, 
 // featureActivated looks up a protocol feature by its digest or code name.
 func featureActivated(all []node.Feature, want string) (bool, string, error) {
 	for _, f := range all {
-		if strings.EqualFold(f.Digest, want) || f.Name() != "" && strings.EqualFold(f.Name(), want) {
+		if strings.EqualFold(f.Digest, want) || (f.Name() != "" && strings.EqualFold(f.Name(), want)) {
 			return true, fmt.Sprintf("%s was activated in block #%d", cmp.Or(f.Name(), f.Digest), f.Block), nil
 		}
 	}

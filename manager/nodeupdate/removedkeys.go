@@ -142,7 +142,8 @@ func (u *Updater) checkDiskAndChain(ctx context.Context) {
 	u.mu.Unlock()
 	registered, active := u.queryRegistered(ctx, missing)
 	u.mu.Lock()
-	u.removed.registered, u.removed.active = registered, active
+	u.removed.registered = registered
+	u.removed.active = active
 	u.mu.Unlock()
 	u.checkDisk()
 }
@@ -169,7 +170,8 @@ func standingOnChain(
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
 	table, err := finalizerkey.Registered(ctx, client, "")
-	registered, active = map[string]bool{}, map[string]bool{}
+	registered = map[string]bool{}
+	active = map[string]bool{}
 	for _, key := range keys {
 		active[key] = sample.InPolicy(key)
 		switch {

@@ -64,7 +64,8 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	}
 	defer u.Node.Changing.Unlock()
 	u.mu.Lock()
-	conf, adopted := u.adopted, u.configs.Adopted
+	conf := u.adopted
+	adopted := u.configs.Adopted
 	conf.Keys = u.signerKeys(conf)
 	hash, err := u.configs.put(conf)
 	u.mu.Unlock()

@@ -78,7 +78,8 @@ func (u *Updater) awaitFinality(ctx context.Context) error {
 	defer tick.Stop()
 	for first := uint32(0); ; {
 		if info, err := u.Node.Client.Info(ctx); err == nil {
-			if first = cmp.Or(first, info.LIBNum); info.LIBNum > first {
+			first = cmp.Or(first, info.LIBNum)
+			if info.LIBNum > first {
 				return nil
 			}
 		}

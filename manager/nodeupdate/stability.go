@@ -69,17 +69,20 @@ func (r *runRecord) proven() bool {
 func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
-		r.Setup, r.Proven = setup, setup
+		r.Setup = setup
+		r.Proven = setup
 	case r.Setup != setup || p.differsFrom(r.Program):
 		next := runRecord{
 			Setup: setup, Proven: r.Proven, ProvenProgram: r.ProvenProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
 			Began: now, ExePath: r.ExePath,
 		}
 		if !r.Untried {
-			next.Tried, next.TriedProgram = r.Setup, r.Program
+			next.Tried = r.Setup
+			next.TriedProgram = r.Program
 		}
 		if r.Setup == setup {
-			next.NewProgramAt, p.File = now, cmp.Or(p.File, r.Program.File)
+			next.NewProgramAt = now
+			p.File = cmp.Or(p.File, r.Program.File)
 		}
 		next.Untried = setup != next.Tried || p.differsFrom(next.TriedProgram)
 		if !next.Untried {
@@ -87,7 +90,8 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 		}
 		*r = next
 	}
-	if r.Program = p.mergedWith(r.Program); r.proven() {
+	r.Program = p.mergedWith(r.Program)
+	if r.proven() {
 		r.ProvenProgram = r.Program.mergedWith(r.ProvenProgram)
 	}
 }
@@ -99,7 +103,8 @@ func (r *runRecord) end(exit node.Exit) {
 		exit.Detail = "" // keep reports small
 		r.Crashed, r.Exit = exit.At, exit.String()
 		if r.proven() {
-			r.Proven, r.Passed = "", true
+			r.Proven = ""
+			r.Passed = true
 		}
 	}
 	r.Ended, r.Untried = exit.At, r.Untried || !r.proven()
@@ -108,19 +113,23 @@ func (r *runRecord) end(exit node.Exit) {
 // report returns the record's summary. readyAt is when the running node will count as proven, or zero if it is not
 // running.
 func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
-	if s.Unproven = !r.proven(); s.Unproven && !readyAt.IsZero() {
+	s.Unproven = !r.proven()
+	if s.Unproven && !readyAt.IsZero() {
 		s.ReadyAt = readyAt.UnixMilli()
 	} else if !s.Unproven && now.Sub(r.ProvenAt) < readyReportWindow {
 		s.ReadyAt = r.ProvenAt.UnixMilli()
 	}
 	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashReportWindow) {
-		s.CrashedAt, s.Exit, s.Early = r.Crashed.UnixMilli(), r.Exit, !r.Passed
+		s.CrashedAt = r.Crashed.UnixMilli()
+		s.Exit = r.Exit
+		s.Early = !r.Passed
 		s.ChangedAt = max(r.Began.UnixMilli(), 0)
 	}
 	if now.Sub(r.Ended) < crashReportWindow {
 		s.EndedAt = r.Ended.UnixMilli()
 	}
-	if s.Untried = r.Untried; !r.NewProgramAt.IsZero() {
+	s.Untried = r.Untried
+	if !r.NewProgramAt.IsZero() {
 		s.Program = r.Program.tag()
 	}
 	return s
@@ -168,7 +177,8 @@ func (u *Updater) Stability() health.Stability {
 func (u *Updater) NewProgramAt() time.Time { return u.observeRun().NewProgramAt }
 
 func (u *Updater) observeStart(p program) {
-	view, s := u.View(), &u.stability
+	view := u.View()
+	s := &u.stability
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.countCrashes(u.nodeStatus())
@@ -194,7 +204,8 @@ func (u *Updater) observeRun() runRecord {
 	before := u.nodeStatus()
 	running, next := u.programs(before) // reads files, so it must not hold the lock
 	exePath := commandOf(before.PID)
-	s, r := &u.stability, &u.stability.record
+	s := &u.stability
+	r := &u.stability.record
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := u.nodeStatus()
@@ -212,11 +223,14 @@ func (u *Updater) observeRun() runRecord {
 	minReady := u.Config().MinReady(view.DB.Used)
 	readyAt := st.Since.Add(minReady)
 	if !r.proven() && !u.Now().Before(readyAt) {
-		r.Proven, r.ProvenProgram, r.ProvenAt = r.Setup, r.Program, u.Now()
+		r.Proven = r.Setup
+		r.ProvenProgram = r.Program
+		r.ProvenAt = u.Now()
 	}
 	u.recordProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
-	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced {
+	s.report.Replaced = next.differsFrom(r.Program)
+	if s.report.Replaced {
 		s.report.Program = r.Program.tag()
 	}
 	u.reportCheck(&s.report, next)
@@ -227,7 +241,7 @@ func (u *Updater) observeRun() runRecord {
 // node is already proven.
 func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
-	if !r.Untried && r.proven() || !known && !waived {
+	if (!r.Untried && r.proven()) || (!known && !waived) {
 		return
 	}
 	passed := waived || trial.Passed(s, u.Config().Manager.ID, started.UnixMilli())

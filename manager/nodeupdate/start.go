@@ -139,7 +139,10 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.checkVotes(b.BLSKeys); err != nil {
 		return err
 	}
-	u.publishView(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
+	u.publishView(func(v *operations.UpdaterView) {
+		v.Runs = u.starting.Tag
+		v.Config = u.configs.Adopted
+	})
 	u.observeStart(started)
 	return nil
 }
@@ -153,7 +156,8 @@ func (u *Updater) publishSetup(b builtFiles, args []string) {
 
 // settingsFor returns u.Settings plus the settings that depend on how the program was built.
 func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Settings, err error) {
-	if s = u.Settings; s.DeepMind != nil {
+	s = u.Settings
+	if s.DeepMind != nil {
 		s.DeepMind = new(*s.DeepMind)
 		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
 	} else if len(s.Producers) > 0 {

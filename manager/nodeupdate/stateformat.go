@@ -92,7 +92,8 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateCompati
 	if err != nil {
 		return compatibilityUnknown, err
 	}
-	before, after := u.formatProgram(old), u.formatProgram(next)
+	before := u.formatProgram(old)
+	after := u.formatProgram(next)
 	if fsutil.SameFile(before.Path, after.Path) && slices.Equal(before.Args, after.Args) {
 		return compatibleBothWays, nil
 	}
@@ -142,7 +143,8 @@ func (u *Updater) dropTrial(dir string) {
 // formatProgram returns a version's program without the settings that only the real node needs.
 func (u *Updater) formatProgram(v version) node.Program {
 	c := u.Config()
-	path, env := c.Node.Path, c.Node.Env
+	path := c.Node.Path
+	env := c.Node.Env
 	if adopted, err := u.configOf(""); err == nil { // config.toml may have changes that await a rollout
 		path = adopted.Path
 		env = adopted.Env

@@ -127,8 +127,10 @@ type Options struct {
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), keyConflict: make(chan struct{}, 1), noVoteRecord: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
-	u.finalityTimeout, u.opened = finalityTimeout, time.Now()
-	u.configMapChanged, u.templateMoved = make(chan struct{}, 1), make(chan struct{}, 1)
+	u.finalityTimeout = finalityTimeout
+	u.opened = time.Now()
+	u.configMapChanged = make(chan struct{}, 1)
+	u.templateMoved = make(chan struct{}, 1)
 	u.configMapAnswered = make(chan struct{})
 	u.pod, _ = kube.Here()                                             // config.toml is rejected if it needs a pod and there is none
 	u.finalizers.Store(new([]string))                                  // a nil slice, as in the state, not an empty one
@@ -257,7 +259,8 @@ func (u *Updater) report(cause fsm.Cause, text string) {
 		return
 	}
 	u.invalid.Store(text != "")
-	if u.problem = text; text != "" {
+	u.problem = text
+	if text != "" {
 		u.Log.Error("configuration", logkey.Reason, text)
 		u.alarm("config", cause, text)
 	}
@@ -312,7 +315,8 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	if next.Config == "" {
 		next.Config = u.configs.Adopted
 	}
-	next.Offers, next.Overlaid = "", u.overlaid
+	next.Offers = ""
+	next.Overlaid = u.overlaid
 	// Report the on-disk configuration as pending even if it failed here, so that an operator sees that it is still
 	// there and can retry it.
 	if u.onDisk != u.configs.Adopted {
@@ -362,7 +366,8 @@ func (u *Updater) become(ctx context.Context, tag, config string, progress func(
 	err = u.switchTo(v, conf)
 	until := u.Now().Add(hostFaultTimeout)
 	for ; errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.switchTo(v, conf) {
-		if progress(0, "waiting for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
+		progress(0, "waiting for free space in its home")
+		if clock.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}
@@ -431,6 +436,7 @@ func (u *Updater) switchTo(v version, conf configuration) error {
 		return err
 	}
 	u.step("adopt the configuration")
-	u.adopted, u.outdated = conf, false
+	u.adopted = conf
+	u.outdated = false
 	return nil
 }

@@ -119,7 +119,8 @@ func (v *votes) save(l node.Layout, keys []string, step chain.Slot) error {
 			if old.Slot < slot { // nodeos writes this record again, so it has to find it at its next start
 				old.Allow = false
 			}
-			old.Slot, old.Folder = slot, l.Finalizers
+			old.Slot = slot
+			old.Folder = l.Finalizers
 			next[key] = old
 		}
 	}
@@ -139,7 +140,7 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 	}
 	for _, key := range keys {
 		old, known := v.keys[key]
-		if !known || err == nil && !old.NotFound && last[key] >= old.Slot {
+		if !known || (err == nil && !old.NotFound && last[key] >= old.Slot) {
 			continue
 		}
 		affected = append(affected, key)
@@ -210,7 +211,8 @@ func (v *votes) markNotFound(keys []string) (known bool, err error) {
 		atStart, before := v.atStart[key]
 		allowed := atStart.Allow || next[key].Allow
 		if old, ok := next[key]; ok && before && !allowed {
-			known, old.NotFound = true, true
+			known = true
+			old.NotFound = true
 			next[key] = old
 		}
 	}
@@ -230,7 +232,8 @@ func (v *votes) forget(keys []string) error {
 	next := maps.Clone(v.keys)
 	for _, key := range keys {
 		if old := next[key]; old.NotFound {
-			old.NotFound, old.Allow = false, true
+			old.NotFound = false
+			old.Allow = true
 			next[key] = old
 		} else {
 			delete(next, key)

@@ -69,7 +69,8 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			u.saveVotes(voteSaveSlots)
 			s, _ := cluster.View()
 			u.startWithFallback(ctx, s)
-			if caughtUp = caughtUp || cluster.Barrier(ctx) == nil; !caughtUp {
+			caughtUp = caughtUp || cluster.Barrier(ctx) == nil
+			if !caughtUp {
 				continue
 			}
 			u.cluster.Store(&cluster)
@@ -158,20 +159,24 @@ func (u *Updater) checkDisk() {
 	defer u.publishView(func(*operations.UpdaterView) {})
 	u.applyOverlayWhileWaiting()
 	u.rescueGeneratedKey()
-	previous, accepted := u.onDisk, u.overlaid
+	previous := u.onDisk
+	accepted := u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	local, b, err := u.read(u.configs.Overlay, u.adopted, v)
 	if u.configs.Adopted == "" { // adoptFirstConfig will adopt it
-		if u.report("", ""); err != nil {
+		u.report("", "")
+		if err != nil {
 			u.reportNotStarted(err)
 		}
 		return
 	}
-	prefix, cause := rejectedPrefix, fsm.Cause("")
+	prefix := rejectedPrefix
+	cause := fsm.Cause("")
 	if err == nil {
 		if err = u.configs.checkKeys(b.BLSKeys); err != nil && local.hash() == u.configs.Adopted {
-			prefix, cause = notStartedPrefix, fsm.CauseNodeNotStarted
+			prefix = notStartedPrefix
+			cause = fsm.CauseNodeNotStarted
 		}
 	}
 	if err == nil {
