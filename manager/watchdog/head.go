@@ -60,7 +60,7 @@ func (l headSample) isStranded() bool {
 		return false
 	}
 	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
-	return age > old && l.pruned || age > peerlogs.Kept/2
+	return (age > old && l.pruned) || age > peerlogs.Kept/2
 }
 
 // prunedByAll reports whether the other members' block logs all begin after the given block.
@@ -69,7 +69,8 @@ func prunedByAll(peers map[string]health.Peer, self string, block uint32) (prune
 		if id == self || !p.Alive || p.Report.Head.Num < block {
 			continue
 		}
-		if pruned = p.Report.Watch.First > block; !pruned {
+		pruned = p.Report.Watch.First > block
+		if !pruned {
 			break
 		}
 	}
@@ -102,14 +103,15 @@ func (d *headWatcher) plan(l headSample) action {
 		timeout = stuckRestartDelay
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
-	mayHelp := l.stuck || d.tries >= minReconnects && !l.forked && (!l.pruned || !l.isStranded())
+	mayHelp := l.stuck || (d.tries >= minReconnects && !l.forked && (!l.pruned || !l.isStranded()))
 	if stalled >= timeout && mayHelp && !l.holder && !l.otherOperation && d.restarts.mayRequest(l.now) {
 		return restart
 	}
-	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(stallThreshold, maxReconnectDelay, d.tries) {
+	if l.stuck || (d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(stallThreshold, maxReconnectDelay, d.tries)) {
 		return nothing
 	}
-	d.tries, d.last = d.tries+1, l.now
+	d.tries++
+	d.last = l.now
 	return reconnect
 }
 

@@ -20,15 +20,17 @@ type stateDescriber interface {
 
 func (l *local) describeState() health.Room {
 	all, args := l.Supervisor.Settings()
-	setup, st := statesize.Of(all), l.Supervisor.Status()
+	setup := statesize.Of(all)
+	st := l.Supervisor.Status()
 	for _, exit := range []*node.Exit{st.LastCrash, st.LastExit} {
 		if exit != nil && exit.Cause == node.CauseOutOfMemory && exit.At.After(l.filledAt) {
-			l.filledAt, l.filledSize = exit.At, cmp.Or(l.lastSize, setup.MiB)
+			l.filledAt = exit.At
+			l.filledSize = cmp.Or(l.lastSize, setup.MiB)
 		}
 	}
 	l.lastSize = setup.MiB
 	// After a start, the node may respond briefly before the next block fills the state again.
-	if v := l.View(); v.Healthy && v.DB.Free > l.Guard() || setup.MiB != l.filledSize {
+	if v := l.View(); (v.Healthy && v.DB.Free > l.Guard()) || setup.MiB != l.filledSize {
 		l.filledSize = 0
 	}
 	_, inArgs := nodeargs.Lookup(args, statesize.Option)
@@ -48,7 +50,9 @@ func withStateSetup(rooms []health.Room, state health.Room) []health.Room {
 		return slices.Insert(slices.DeleteFunc(rooms, isState), 0, state)
 	}
 	if i := slices.IndexFunc(rooms, isState); i >= 0 {
-		rooms[i].Size, rooms[i].Limit, rooms[i].InArgs = max(rooms[i].Size, state.Size), state.Limit, state.InArgs
+		rooms[i].Size = max(rooms[i].Size, state.Size)
+		rooms[i].Limit = state.Limit
+		rooms[i].InArgs = state.InArgs
 	}
 	return rooms
 }

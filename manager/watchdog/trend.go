@@ -48,7 +48,8 @@ func (t *trend) skip(at time.Time, left uint64) {
 // minRate returns the smallest rate of change in any 15 minutes of the last two hours, in bytes per second. A chain
 // grows continuously, whereas loading a snapshot or downloading a file causes only a burst.
 func (t *trend) minRate() float64 {
-	recent, lowest := t.samples[len(t.samples)-minSamples:], math.Inf(1)
+	recent := t.samples[len(t.samples)-minSamples:]
+	lowest := math.Inf(1)
 	for i, b := range recent[rateSamples:] {
 		a := recent[i]
 		lowest = min(lowest, math.Abs(a.left-b.left)/b.at.Sub(a.at).Seconds())

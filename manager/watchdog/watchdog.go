@@ -163,10 +163,15 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.sampleHead(s)
 	w.head.restarts.observe(s, w.Node.Since(), l.now)
-	behind, haltedFor := l.behindFor(), l.haltedFor()
+	behind := l.behindFor()
+	haltedFor := l.haltedFor()
 	w.updateReport(func(seen *health.Watch) {
-		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(haltedFor.Seconds()), 0, false
-		if seen.Stranded, seen.First = l.isStranded(), w.Node.View().Earliest; behind > 0 {
+		seen.Behind = int(behind.Seconds())
+		seen.Still = int(haltedFor.Seconds())
+		seen.Tried = 0
+		seen.Restarted = false
+		seen.Stranded, seen.First = l.isStranded(), w.Node.View().Earliest
+		if behind > 0 {
 			seen.Tried = w.head.tries - w.head.unlisted
 			seen.Restarted = w.head.restarts.doneRecently(l.now)
 		}
@@ -189,7 +194,9 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 }
 
 func (w *Watchdog) sampleHead(s *fsm.State) headSample {
-	v, peers, d := w.Node.View(), w.Cluster.Peers(), w.duty(s)
+	v := w.Node.View()
+	peers := w.Cluster.Peers()
+	d := w.duty(s)
 	l := headSample{now: w.Now(), since: w.Node.Since(), head: v.Head.Slot, others: control.OthersHead(s, peers, w.ID), stuck: v.Stuck, free: d.free, holder: d.holder}
 	if !l.since.IsZero() && v.HeadAt.After(l.since) {
 		l.since = v.HeadAt
@@ -198,7 +205,7 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 	_, halted := s.Halted(w.ID)
 	_, fork := s.HardFork()
 	o, working := s.Working(w.ID)
-	l.busy = m.Maintenance || halted || fork || working && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
+	l.busy = m.Maintenance || halted || fork || (working && o.Kind != fsm.KindRestart) || w.Node.Shooting() ||
 		peers[w.ID].Report.Working
 	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
 	active := func(o fsm.Operation) bool { return !opstep.Of(o.Current().Name).Waits } // an upgrade may wait for weeks
@@ -271,7 +278,7 @@ func (w *Watchdog) watchSpace(ctx context.Context) {
 	}
 	d := w.duty(s)
 	// Large deletions keep the disk busy, which must not affect a holder that is about to produce.
-	if !d.free && !d.neverFree || (d.free || d.alone) && w.reclaim(rooms) {
+	if (!d.free && !d.neverFree) || ((d.free || d.alone) && w.reclaim(rooms)) {
 		return
 	}
 	if d.holder && !w.Now().Before(w.nextHandoff) {
