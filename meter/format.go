@@ -31,7 +31,8 @@ func FormatDuration(d time.Duration) string {
 // FormatSize formats a number of bytes for display, in the binary units that nodeos uses: "512 B", "1.5 MiB",
 // "120 GiB".
 func FormatSize(bytes int64) string {
-	units, value := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}, float64(bytes)
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}
+	value := float64(bytes)
 	for ; value >= 1023.5; value /= 1024 {
 		units = units[1:]
 	}
