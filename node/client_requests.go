@@ -124,9 +124,11 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 		if err := json.Unmarshal(in.Authority[1], &a); err != nil {
 			return err
 		}
-		p.Threshold, p.Keys = a.Threshold, nil
+		p.Threshold = a.Threshold
+		p.Keys = nil
 		for _, k := range a.Keys {
-			p.Keys, p.Weights = append(p.Keys, k.Key), append(p.Weights, k.Weight)
+			p.Keys = append(p.Keys, k.Key)
+			p.Weights = append(p.Weights, k.Weight)
 		}
 	}
 	return nil

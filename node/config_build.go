@@ -63,7 +63,8 @@ type Built struct {
 }
 
 func (b *Built) replace(key, how string) {
-	b.Notes, b.Replaced = append(b.Notes, key+": "+how), append(b.Replaced, key)
+	b.Notes = append(b.Notes, key+": "+how)
+	b.Replaced = append(b.Replaced, key)
 }
 
 // ConfigError reports an invalid template, argument or setting. It never contains a private key.

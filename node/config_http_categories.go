@@ -59,5 +59,5 @@ func categoryAddresses(values []string, ours string, plugins []string) ([]string
 
 func onLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }

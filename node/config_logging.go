@@ -159,7 +159,8 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 // mistake.
 func withoutTrailingCommas(text []byte) []byte {
 	out := bytes.Clone(text)
-	comma, quoted := -1, false
+	comma := -1
+	quoted := false
 	for i := 0; i < len(out); i++ {
 		switch c := out[i]; {
 		case quoted:
@@ -172,7 +173,8 @@ func withoutTrailingCommas(text []byte) []byte {
 		case (c == '}' || c == ']') && comma >= 0:
 			out[comma], comma = ' ', -1
 		case !bytes.ContainsRune([]byte(" \t\r\n"), rune(c)):
-			comma, quoted = -1, c == '"'
+			comma = -1
+			quoted = c == '"'
 		}
 	}
 	return out
@@ -186,9 +188,11 @@ func jsonProblem(text []byte, err error) string {
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
-		at, problem = syntax.Offset, syntax.Error()
+		at = syntax.Offset
+		problem = syntax.Error()
 	case errors.As(err, &kind):
-		at, problem = kind.Offset, fmt.Sprintf("%s has the wrong type (%s)", kind.Field, kind.Value)
+		at = kind.Offset
+		problem = fmt.Sprintf("%s has the wrong type (%s)", kind.Field, kind.Value)
 	}
 	before := text[:min(max(at-1, 0), int64(len(text)))]
 	return fmt.Sprintf("line %d, column %d: %s", bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n'), problem)

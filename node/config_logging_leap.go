@@ -48,7 +48,8 @@ func BuildLeapLogging(addition []byte) ([]byte, error) {
 		if l.Name != gateLogger && l.Name != "default" {
 			continue
 		}
-		l.Appenders, l.Enabled = union([]string{"stdout", "stderr"}, l.Appenders), new(true)
+		l.Appenders = union([]string{"stdout", "stderr"}, l.Appenders)
+		l.Enabled = new(true)
 		if !slices.Contains([]string{"all", "debug"}, l.Level) {
 			l.Level = "info"
 		}

@@ -40,7 +40,7 @@ func hasUnindexedBlocks(path string) bool {
 		return true
 	}
 	if head.last == 0 { // a block ends with its file offset, whereas a header does not
-		return end > maxLogHeader || last > 0 && last < end
+		return end > maxLogHeader || (last > 0 && last < end)
 	}
 	index, err := os.Open(indexPath(path))
 	if err != nil {

@@ -75,7 +75,7 @@ func (l Layout) logIsUnwritten() bool {
 		return false
 	}
 	index, err := os.Stat(l.index())
-	return errors.Is(err, os.ErrNotExist) || err == nil && index.Size() == 0
+	return errors.Is(err, os.ErrNotExist) || (err == nil && index.Size() == 0)
 }
 
 func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change string, err error) {
@@ -84,7 +84,8 @@ func alignEnds(log, index *os.File, head logHead, maxLookback int64) (change str
 		return "", err
 	}
 	entries, err := index.Seek(0, io.SeekEnd)
-	if entries /= 8; err != nil {
+	entries /= 8
+	if err != nil {
 		return "", err
 	}
 	indexData, err1 := dataEnd(index, 8*entries)
@@ -160,10 +161,12 @@ func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found
 		if err != nil || at >= end-8 || at < last {
 			break // not the end of a block
 		}
-		if found = at == last; found {
+		found = at == last
+		if found {
 			break
 		}
-		positions, end = append(positions, at), at
+		positions = append(positions, at)
+		end = at
 	}
 	slices.Reverse(positions)
 	return positions, found

@@ -27,7 +27,7 @@ func (s *Supervisor) Layout() Layout {
 // with Stop. The error is ErrInUse if another process has the data open, and ErrNotClean if another condition fails.
 func (s *Supervisor) StoppedCleanly() error {
 	st := s.Status()
-	if st.State != StateStopped && st.State != StateFailed || st.PID != 0 {
+	if (st.State != StateStopped && st.State != StateFailed) || st.PID != 0 {
 		return fmt.Errorf("node: %w: it is %s", ErrNotClean, st.State)
 	}
 	layout := s.Layout()

@@ -76,12 +76,15 @@ func (l Layout) Holds() (Contents, error) {
 	strides, err := l.strides()
 	errs = append(errs, err)
 	if head, err := readLogHead(l.log()); err == nil {
-		c.First, c.Last, c.Pruned = head.first, head.last, head.pruned
+		c.First = head.first
+		c.Last = head.last
+		c.Pruned = head.pruned
 	}
 	for _, s := range slices.Backward(strides) { // count only strides contiguous with the blocks found so far
 		switch {
 		case c.Last == 0:
-			c.First, c.Last = s.first, s.last
+			c.First = s.first
+			c.Last = s.last
 		case s.last+1 == c.First:
 			c.First = s.first
 		}
@@ -204,9 +207,11 @@ func readLogHead(path string) (logHead, error) {
 	} else if err != nil {
 		return logHead{}, err
 	}
-	version, first := binary.LittleEndian.Uint32(b[:4]), binary.LittleEndian.Uint32(b[4:])
+	version := binary.LittleEndian.Uint32(b[:4])
+	first := binary.LittleEndian.Uint32(b[4:])
 	h := logHead{pruned: version&logPruned != 0}
-	if version &^= logPruned; version == 0 || version > logMaxVersion {
+	version &^= logPruned
+	if version == 0 || version > logMaxVersion {
 		return logHead{}, errLogHead
 	}
 	if version == 1 {
@@ -224,7 +229,8 @@ func readLogHead(path string) (logHead, error) {
 	if first == 0 || blocks > math.MaxUint32-int64(first) {
 		return logHead{}, errLogHead
 	}
-	h.first, h.last = first, first+uint32(blocks)-1
+	h.first = first
+	h.last = first + uint32(blocks) - 1
 	if info, err := file.Stat(); err == nil && h.pruned && info.Size() >= 12 {
 		if _, err := file.ReadAt(b[:4], info.Size()-4); err == nil {
 			if n := binary.LittleEndian.Uint32(b[:4]); n >= 1 && n <= h.last-h.first+1 {

@@ -32,7 +32,8 @@ func (s Space) Tight() bool { return s.Free < s.Least }
 
 // String formats the space for display.
 func (s Space) String() string {
-	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64))
+	free := int64(min(s.Free, math.MaxInt64))
+	least := int64(min(s.Least, math.MaxInt64))
 	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
@@ -51,7 +52,9 @@ func (s *Supervisor) monitoredDirs() []string {
 
 // spacesOf returns the distinct file systems of dirs, skipping missing folders.
 func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
-	percent, absolute, shutsDown := uint64(90), uint64(0), true
+	percent := uint64(90)
+	absolute := uint64(0)
+	shutsDown := true
 	for _, set := range s.settings("resource-monitor-") {
 		n, _ := strconv.ParseUint(set.Value, 10, 32)
 		switch set.Key {
@@ -67,7 +70,7 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 	var seen []unix.Fsid
 	for _, dir := range dirs {
 		disk, err := fsutil.SpaceWith(s.cfg.Statfs, dir)
-		if err != nil || slices.Contains(seen, disk.ID) && disk.ID != (unix.Fsid{}) {
+		if err != nil || (slices.Contains(seen, disk.ID) && disk.ID != (unix.Fsid{})) {
 			continue
 		}
 		seen = append(seen, disk.ID)

@@ -45,7 +45,7 @@ func (l Layout) Files() ([]DataFile, error) {
 	}
 	add := func(name, path string, kind FileKind) error {
 		info, err := os.Stat(path)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.Mode().IsRegular()) {
 			return nil
 		}
 		if err == nil {

@@ -57,9 +57,11 @@ func startPiped(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(tim
 		if err != nil {
 			return nil, nil, err
 		}
-		ours, theirs = append(ours, r), append(theirs, w)
+		ours = append(ours, r)
+		theirs = append(theirs, w)
 	}
-	cmd.Stdout, cmd.Stderr = theirs[0], theirs[len(theirs)-1]
+	cmd.Stdout = theirs[0]
+	cmd.Stderr = theirs[len(theirs)-1]
 	if c, err = startChild(cmd); err != nil {
 		return nil, nil, err
 	}
@@ -88,7 +90,8 @@ func readLines(r io.Reader, limit int, onLine func(line []byte, cut bool)) error
 	for {
 		part, err := in.ReadSlice('\n')
 		if room := limit - len(kept); len(part) > room+1 {
-			kept, cut = append(kept, part[:room]...), true
+			kept = append(kept, part[:room]...)
+			cut = true
 		} else {
 			kept = append(kept, part...)
 		}
@@ -98,7 +101,8 @@ func readLines(r io.Reader, limit int, onLine func(line []byte, cut bool)) error
 		if len(kept) > 0 {
 			onLine(kept, cut)
 		}
-		kept, cut = kept[:0], false
+		kept = kept[:0]
+		cut = false
 		if err != nil {
 			if errors.Is(err, io.EOF) || isClosed(err) {
 				return nil

@@ -175,7 +175,7 @@ func (c *programCheck) exercise(ctx context.Context) error {
 
 func (c *programCheck) standbyIsDone(producer gate.Status) bool {
 	complete := c.standby.loggedEvent(EventReceived) && c.standby.loggedEvent(EventNotProducing) && c.standbyFollows()
-	return producer.Signatures >= maxCheckBlocks || producer.Signatures > 0 && (complete || !c.standby.child.Running())
+	return producer.Signatures >= maxCheckBlocks || (producer.Signatures > 0 && (complete || !c.standby.child.Running()))
 }
 
 // standbyFollows reports whether the standby has started a block on top of one that it received (fact 57).

@@ -94,7 +94,8 @@ func (c checkChain) start(ctx context.Context, listen, peer string, paused bool)
 }
 
 func (c checkChain) writeFiles(dir, listen, peer string, paused bool) error {
-	socket, public := filepath.Join(dir, gateCheckSocket), c.key.Public().String()
+	socket := filepath.Join(dir, gateCheckSocket)
+	public := c.key.Public().String()
 	config, err := nodeargs.FormatINI([]Setting{
 		{Key: "http-server-address", Value: ""}, {Key: "pause-on-startup", Value: strconv.FormatBool(paused)},
 		{Key: "p2p-listen-endpoint", Value: listen}, {Key: "p2p-peer-address", Value: peer},
@@ -167,7 +168,9 @@ func (n *checkNode) spawn(c checkChain) error {
 	n.gate.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(c.genesis.UnixMilli())}) // this nodeos has no API to query
 	cmd := exec.Command(c.program.Path, "--config-dir", n.dir,                          //nolint:noctx // close kills its whole group
 		"--data-dir", filepath.Join(n.trialDir, "data"), "--genesis-json", filepath.Join(n.dir, "genesis.json"))
-	cmd.Env, cmd.Stdout, cmd.Stderr = environment(c.program.Env), stdout, stderr
+	cmd.Env = environment(c.program.Env)
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	if n.child, err = startChild(cmd); err != nil {
 		return fmt.Errorf("%w; check the path and that this user may run it", err)
 	}

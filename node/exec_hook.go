@@ -89,7 +89,8 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	}
 	e := &HookError{Path: path, Text: describeExit(c), Lines: lines}
 	if err := ctx.Err(); err != nil && signal == syscall.SIGKILL {
-		e.Text, e.Err = fmt.Sprintf("killed after %s: %v", time.Since(begun).Round(100*time.Millisecond), err), err
+		e.Text = fmt.Sprintf("killed after %s: %v", time.Since(begun).Round(100*time.Millisecond), err)
+		e.Err = err
 	}
 	return lines, e
 }

@@ -76,7 +76,8 @@ func (v Volume) run(ctx context.Context, args ...string) (lines []string, err er
 	}
 	err = RunWorker(ctx, WorkerConfig{Path: v.Path, Args: args, Env: v.Env, Line: func(b []byte) {
 		if text := strings.TrimSpace(string(b)); text != "" {
-			if lines = append(lines, text); len(lines) > maxVolumeLines {
+			lines = append(lines, text)
+			if len(lines) > maxVolumeLines {
 				lines = append(lines[:0], lines[1:]...)
 			}
 		}

@@ -78,7 +78,8 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	}
 	setDefault(&cfg.Patience, workerStopTimeout)
 	cmd := exec.Command(cfg.Path, cfg.Args...) //nolint:noctx // it is stopped by signals, SIGTERM first
-	cmd.Env, cmd.Stdin = helperEnv(nil, cfg.Env), cfg.Stdin
+	cmd.Env = helperEnv(nil, cfg.Env)
+	cmd.Stdin = cfg.Stdin
 	cmd.WaitDelay = time.Second // limits the wait for Stdin to be copied
 
 	var stderrLines []string // owned by the stderr reader until finish returns
@@ -93,7 +94,8 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 			}
 		}},
 		{limit: maxLineSize, line: func(b []byte, _ bool) {
-			if stderrLines = lastLines(stderrLines, b); cfg.Said != nil {
+			stderrLines = lastLines(stderrLines, b)
+			if cfg.Said != nil {
 				cfg.Said(trimEnd(b))
 			}
 		}},
@@ -123,7 +125,8 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	e := &WorkerError{Path: cfg.Path, Text: describeExit(c), Code: code, Signal: signal, Lines: stderrLines}
 	switch {
 	case code != 0 && ctx.Err() != nil:
-		if e.Err = ctx.Err(); killed {
+		e.Err = ctx.Err()
+		if killed {
 			e.Text = fmt.Sprintf("killed %s after SIGTERM", cfg.Patience)
 		}
 		e.Text += ": " + e.Err.Error()
@@ -149,7 +152,8 @@ func lowerPriority(pgid int) {
 // lastLines appends a masked, truncated line and keeps only the most recent ones.
 func lastLines(lines []string, b []byte) []string {
 	text := redact.Output(string(trimEnd(b)))
-	if lines = append(lines, text[:min(len(text), maxHookLineSize)]); len(lines) > maxHookLines {
+	lines = append(lines, text[:min(len(text), maxHookLineSize)])
+	if len(lines) > maxHookLines {
 		lines = append(lines[:0], lines[1:]...)
 	}
 	return lines

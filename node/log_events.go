@@ -141,18 +141,21 @@ func (t *timeParser) parseEvent(l *LogLine) (Event, bool) {
 	case l.Func == "replay_block_log" && strings.Contains(m, " of "):
 		e.Kind = EventReplayProgress
 	case strings.HasPrefix(m, "Snapshot initialization "):
-		e.Kind, e.Reason = EventLoadProgress, strings.TrimSuffix(m[len("Snapshot initialization "):], "% complete")
+		e.Kind = EventLoadProgress
+		e.Reason = strings.TrimSuffix(m[len("Snapshot initialization "):], "% complete")
 		_, ok := parseDigits(e.Reason)
 		return e, ok
 	case strings.HasPrefix(m, "Snapshot loaded, "):
-		e.Kind, e.Reason = EventLoadProgress, "100"
+		e.Kind = EventLoadProgress
+		e.Reason = "100"
 	case strings.HasPrefix(m, "Malformed signature provider"):
 		e.Kind = EventMalformedSigner
 	case l.Level >= slog.LevelWarn && strings.Contains(m, " double produced block "):
 		e.Kind = EventDoubleProduced
 		who, num, _ := strings.Cut(m, " double produced block ")
 		n, ok := parseDigits(num)
-		e.Producer, e.Block.Num = who, uint32(n)
+		e.Producer = who
+		e.Block.Num = uint32(n)
 		return e, ok && !strings.Contains(who, " ")
 	case l.Level >= slog.LevelWarn && strings.Contains(strings.ToLower(m), "database dirty flag set"):
 		e.Kind = EventDirty
@@ -191,13 +194,15 @@ func (t *timeParser) parseBlock(m string, e *Event) bool {
 	if len(m) < id+len("... #") || m[id:id+len("... #")] != "... #" {
 		return false
 	}
-	e.Block.ID, m = m[:id], m[id+len("... #"):]
+	e.Block.ID = m[:id]
+	m = m[id+len("... #"):]
 	end := 0
 	for end < len(m) && m[end] != ' ' {
 		end++
 	}
 	num, ok := parseDigits(m[:end])
-	if m = m[end:]; !ok || len(m) < len(" @ ")+stamp+len(signed) || m[:len(" @ ")] != " @ " {
+	m = m[end:]
+	if !ok || len(m) < len(" @ ")+stamp+len(signed) || m[:len(" @ ")] != " @ " {
 		return false
 	}
 	m = m[len(" @ "):]
@@ -209,7 +214,8 @@ func (t *timeParser) parseBlock(m string, e *Event) bool {
 	if !ok {
 		return false
 	}
-	e.Block.Slot, e.Block.Num = chain.SlotAt(milli), uint32(num)
+	e.Block.Slot = chain.SlotAt(milli)
+	e.Block.Num = uint32(num)
 	e.Producer = producer
 	e.Transactions = numberAfter(m, "trxs: ")
 	e.LIB = uint32(numberAfter(m, "lib: "))

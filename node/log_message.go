@@ -29,7 +29,8 @@ func unformattedMessage(text string) (m message, known bool) {
 		return m, true
 	}
 	if startsWithAny(text, messageStartPrefixes) {
-		m.level, m.allowsUnformatted = slog.LevelWarn, true
+		m.level = slog.LevelWarn
+		m.allowsUnformatted = true
 		return m, true
 	}
 	return m, text == ""
@@ -56,7 +57,7 @@ var noisyLines = []string{
 
 // levelOf is a line's level in the manager's log.
 func levelOf(l *LogLine) slog.Level {
-	if l.Level == slog.LevelDebug || startsWithAny(l.Message, noisyLines) || strings.HasPrefix(l.Message, "add ") && strings.Contains(l.Message, " api url: ") {
+	if l.Level == slog.LevelDebug || startsWithAny(l.Message, noisyLines) || (strings.HasPrefix(l.Message, "add ") && strings.Contains(l.Message, " api url: ")) {
 		return slog.LevelDebug
 	}
 	return l.Level

@@ -43,7 +43,8 @@ func (p *Pipeline) write() {
 	report := func() {
 		if n := p.dropped.Load(); n > reportedDrops && time.Since(reported) > dropReportInterval {
 			p.cfg.Log.Warn("lines are missing here: this log is written too slowly", "lines", n-reportedDrops)
-			reportedDrops, reported = n, time.Now()
+			reportedDrops = n
+			reported = time.Now()
 		}
 	}
 	timer := time.NewTimer(joinDelay)

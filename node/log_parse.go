@@ -76,7 +76,9 @@ func (t *timeParser) parseColumns(s string, l *LogLine) bool {
 	if end <= 0 || where[end:] != spaces[end:] {
 		return false
 	}
-	colon, line, unit := end-1, 0, 1
+	colon := end - 1
+	line := 0
+	unit := 1
 	for ; colon > 0 && where[colon] >= '0' && where[colon] <= '9'; colon-- {
 		line += int(where[colon]-'0') * unit
 		unit *= 10
@@ -89,8 +91,11 @@ func (t *timeParser) parseColumns(s string, l *LogLine) bool {
 		return false
 	}
 	l.Level, l.Time = level, time.UnixMilli(milli).UTC()
-	l.Thread, l.File, l.Line = strings.TrimSpace(s[atThread:atFile-1]), where[:colon], line
-	l.Func, l.Message = strings.TrimSpace(function), s[atMessage:]
+	l.Thread = strings.TrimSpace(s[atThread : atFile-1])
+	l.File = where[:colon]
+	l.Line = line
+	l.Func = strings.TrimSpace(function)
+	l.Message = s[atMessage:]
 	return l.Func != "" && l.Thread != ""
 }
 
@@ -208,7 +213,8 @@ func (t *timeParser) parse(s string) (unixMilli int64, ok bool) {
 		if err != nil {
 			return 0, false
 		}
-		t.minute, t.start = strings.Clone(s[:minute]), at.UnixMilli()
+		t.minute = strings.Clone(s[:minute])
+		t.start = at.UnixMilli()
 	}
 	return t.start + int64(second*1000+milli), true
 }

@@ -71,13 +71,15 @@ func (p *Pipeline) Read(name string, r io.Reader) error {
 		if skip {
 			end := bytes.IndexByte(text, '\n')
 			skip = end < 0
-			if text = text[end+1:]; skip {
+			text = text[end+1:]
+			if skip {
 				text = nil
 			}
 		}
 		lines := bytes.LastIndexByte(text, '\n') + 1
 		if tooLong := len(text)-lines > maxLineSize; tooLong || err != nil {
-			lines, skip = len(text), tooLong
+			lines = len(text)
+			skip = tooLong
 		}
 		s.consume(text[:lines])
 		kept = copy(buffer, text[lines:])
@@ -114,7 +116,9 @@ func (s *stream) consume(b []byte) {
 	}
 	text := strings.TrimSuffix(unsafeString(b), "\n")
 	suspect := redact.MayHoldKey(text)
-	scratch, differs := s.scratch[:0], false // scratch holds the text once masking or truncation changes it
+	// scratch holds the text once masking or truncation changes it
+	scratch := s.scratch[:0]
+	differs := false
 	lines := 0
 	for from := 0; from <= len(text); lines++ {
 		end := strings.IndexByte(text[from:], '\n')
@@ -123,8 +127,9 @@ func (s *stream) consume(b []byte) {
 		}
 		line := text[from : from+end]
 		kept := s.line(line, suspect)
-		if !differs && (len(kept) != len(line) || suspect && kept != line) {
-			scratch, differs = append(scratch, text[:from]...), true
+		if !differs && (len(kept) != len(line) || (suspect && kept != line)) {
+			scratch = append(scratch, text[:from]...)
+			differs = true
 		}
 		if differs {
 			scratch = append(append(scratch, kept...), '\n')
@@ -132,7 +137,8 @@ func (s *stream) consume(b []byte) {
 		from += end + 1
 	}
 	if differs {
-		text, s.scratch = unsafeString(scratch[:len(scratch)-1]), scratch
+		text = unsafeString(scratch[:len(scratch)-1])
+		s.scratch = scratch
 	}
 	s.end(text, lines)
 }
@@ -148,7 +154,8 @@ func (s *stream) begin() {
 }
 
 func (s *stream) end(text string, lines int) {
-	p, c := s.pipeline, &s.counts
+	p := s.pipeline
+	c := &s.counts
 	for i, n := range c.lines {
 		if n > 0 {
 			p.lines[i].Add(n)
@@ -218,7 +225,8 @@ func (s *stream) emitEvent(parsed bool, text string) {
 			s.keepEvent(&e)
 		}
 	} else if text == "Database dirty flag set" {
-		e, ok = Event{Kind: EventDirty, Level: slog.LevelError, Message: strings.Clone(text)}, true
+		e = Event{Kind: EventDirty, Level: slog.LevelError, Message: strings.Clone(text)}
+		ok = true
 	}
 	if !ok {
 		return

@@ -124,13 +124,22 @@ func (m *Monitor) Poke() {
 func (m *Monitor) Event(e Event) {
 	switch e.Kind {
 	case EventProduced:
-		m.update(func(v *View) { v.LastProduced, v.LastProducedAt = e.Block, e.Time })
+		m.update(func(v *View) {
+			v.LastProduced = e.Block
+			v.LastProducedAt = e.Time
+		})
 		m.pollHeadSoon()
 	case EventReceived:
-		m.update(func(v *View) { v.LastReceived, v.LastReceivedAt = e.Block, e.Time })
+		m.update(func(v *View) {
+			v.LastReceived = e.Block
+			v.LastReceivedAt = e.Time
+		})
 		m.pollHeadSoon()
 	case EventNotProducing:
-		m.update(func(v *View) { v.LastNotProducing, v.LastNotProducingAt = e.Reason, m.cfg.Now() })
+		m.update(func(v *View) {
+			v.LastNotProducing = e.Reason
+			v.LastNotProducingAt = m.cfg.Now()
+		})
 		if pauseOf(e.Reason) != NoVotePause { // less than a slot remains to resume the node
 			m.Poke()
 		}
@@ -167,7 +176,8 @@ func (m *Monitor) update(change func(*View)) {
 }
 
 func equalViews(a, b *View) bool {
-	x, y := *a, *b
+	x := *a
+	y := *b
 	same := slices.Equal(x.PeerAddresses, y.PeerAddresses) && equalSchedules(x.Schedule, y.Schedule) && equalSchedules(x.Pending, y.Pending)
 	if !same || !maps.Equal(x.Voters, y.Voters) || (x.Voters == nil) != (y.Voters == nil) {
 		return false
@@ -219,7 +229,8 @@ func (m *Monitor) runFast(ctx context.Context) {
 		timer.Reset(wait)
 		last := time.Now()
 		for due := false; !due; {
-			due, wokenByLog = true, false
+			due = true
+			wokenByLog = false
 			select {
 			case <-timer.C:
 			case <-changed:
@@ -256,9 +267,16 @@ func (m *Monitor) checkProcess() (up bool, changed <-chan struct{}) {
 // respond.
 func (m *Monitor) markDown(stuck bool) {
 	m.update(func(v *View) {
-		v.Running, v.Stuck, v.Stalled = false, stuck, false
-		v.PausedKnown, v.Paused, v.PausedSince = false, false, time.Time{}
-		v.PeersKnown, v.Peers, v.PeerAddresses, v.PeerHead = false, 0, nil, 0
+		v.Running = false
+		v.Stuck = stuck
+		v.Stalled = false
+		v.PausedKnown = false
+		v.Paused = false
+		v.PausedSince = time.Time{}
+		v.PeersKnown = false
+		v.Peers = 0
+		v.PeerAddresses = nil
+		v.PeerHead = 0
 		v.Voters = nil
 	})
 }
@@ -301,7 +319,8 @@ func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 	reportHead(info.Head())
 	before, _ := m.View()
 	justStarted := !before.Running
-	head, irreversible := info.Head(), len(m.cfg.Producers) == 0 && info.holdsBlocksBack()
+	head := info.Head()
+	irreversible := len(m.cfg.Producers) == 0 && info.holdsBlocksBack()
 	if irreversible {
 		if before.Irreversible && !justStarted {
 			head = before.Head
@@ -313,19 +332,25 @@ func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 	m.restarted = false
 	m.update(func(v *View) {
 		if v.Head != head || restarted { // a new process has yet to ask its peers for newer blocks
-			v.Head, v.HeadAt = head, now
+			v.Head = head
+			v.HeadAt = now
 		}
-		v.Irreversible, v.Earliest = irreversible, info.Earliest
+		v.Irreversible = irreversible
+		v.Earliest = info.Earliest
 		if v.LIB != info.LIBNum || v.LIBAt.IsZero() {
 			v.LIBAt = now
 		}
 		v.Stuck = v.Stuck && v.Running
-		v.Running, v.HeadProducer, v.LIB, v.LIBID = true, info.HeadProducer, info.LIBNum, info.LIBID
-		v.ChainID, v.Version = info.ChainID, info.Version
+		v.Running = true
+		v.HeadProducer = info.HeadProducer
+		v.LIB = info.LIBNum
+		v.LIBID = info.LIBID
+		v.ChainID = info.ChainID
+		v.Version = info.Version
 		v.LIBSlot = chain.SlotAt(info.LIBTime.UnixMilli())
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
 	})
-	if after, _ := m.View(); justStarted || !irreversible && after.Head != m.recheckedHead && after.scheduleOutdated(now) {
+	if after, _ := m.View(); justStarted || (!irreversible && after.Head != m.recheckedHead && after.scheduleOutdated(now)) {
 		m.recheckedHead = after.Head
 		m.Poke()
 	}
@@ -390,7 +415,9 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 	if now := m.cfg.Now(); ok {
 		m.update(func(v *View) {
 			if v.Running && (!v.PausedKnown || v.Paused != paused) {
-				v.PausedKnown, v.Paused, v.PausedSince = true, paused, now
+				v.PausedKnown = true
+				v.Paused = paused
+				v.PausedSince = now
 			}
 		})
 	}
@@ -413,7 +440,10 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 	slices.Sort(addrs)
 	m.update(func(v *View) {
 		if v.Running {
-			v.PeersKnown, v.Peers, v.PeerAddresses, v.PeerHead = true, len(addrs), addrs, head
+			v.PeersKnown = true
+			v.Peers = len(addrs)
+			v.PeerAddresses = addrs
+			v.PeerHead = head
 		}
 	})
 	return true
@@ -427,7 +457,11 @@ func (m *Monitor) pollRare(ctx context.Context) {
 		return err
 	})
 	if ok {
-		m.update(func(v *View) { v.ScheduleKnown, v.Schedule, v.Pending = true, s.Active, s.Pending })
+		m.update(func(v *View) {
+			v.ScheduleKnown = true
+			v.Schedule = s.Active
+			v.Pending = s.Pending
+		})
 	}
 	if stuck {
 		return
@@ -436,10 +470,11 @@ func (m *Monitor) pollRare(ctx context.Context) {
 		return
 	}
 	var d DBSize
-	if ok, _ = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
+	ok, _ = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
 		d, err = m.cfg.Client.DBSize(ctx)
 		return err
-	}); ok {
+	})
+	if ok {
 		m.update(func(v *View) { v.DB = d })
 	}
 }

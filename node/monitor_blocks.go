@@ -35,7 +35,8 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 	steps := uint32(maxBlocksPerCall)
 	if f.tip == 0 {
 		first := max(head.HeadNum-min(head.HeadNum, f.back), min(head.Earliest, head.HeadNum), 1)
-		f.tip, steps = first-1, max(steps, f.back+1)
+		f.tip = first - 1
+		steps = max(steps, f.back+1)
 	}
 	if f.tip >= head.HeadNum {
 		f.tip = head.HeadNum - min(head.HeadNum, 1)

@@ -62,11 +62,24 @@ type View struct {
 // withoutBlockFields returns the view without the fields that every block changes.
 func (v *View) withoutBlockFields() *View {
 	s := *v
-	s.Head, s.HeadProducer, s.HeadAt, s.LIB, s.LIBID = chain.Block{}, "", time.Time{}, 0, ""
-	s.LastProduced, s.LastProducedAt, s.LastReceived, s.LastReceivedAt = chain.Block{}, time.Time{}, chain.Block{}, time.Time{}
-	s.LIBAt, s.LastNotProducingAt = time.Time{}, time.Time{}
-	s.Votes.Own, s.Votes.Others, s.Voters = 0, 0, nil
-	s.DB, s.PeerHead, s.LIBSlot, s.Earliest = DBSize{}, 0, 0, 0
+	s.Head = chain.Block{}
+	s.HeadProducer = ""
+	s.HeadAt = time.Time{}
+	s.LIB = 0
+	s.LIBID = ""
+	s.LastProduced = chain.Block{}
+	s.LastProducedAt = time.Time{}
+	s.LastReceived = chain.Block{}
+	s.LastReceivedAt = time.Time{}
+	s.LIBAt = time.Time{}
+	s.LastNotProducingAt = time.Time{}
+	s.Votes.Own = 0
+	s.Votes.Others = 0
+	s.Voters = nil
+	s.DB = DBSize{}
+	s.PeerHead = 0
+	s.LIBSlot = 0
+	s.Earliest = 0
 	return &s
 }
 
@@ -81,7 +94,8 @@ func (v *View) Lag(now time.Time) time.Duration {
 // scheduleOutdated reports whether the schedule may have changed since it was fetched: the head's producer does not
 // match it, or recent slots were empty and may have been reassigned to another producer.
 func (v *View) scheduleOutdated(now time.Time) bool {
-	names, lag := v.Schedule.Names(), v.Lag(now)
+	names := v.Schedule.Names()
+	lag := v.Lag(now)
 	// With an old head, the node is syncing, or the schedule was already requested when the head was more recent.
 	if len(names) == 0 || lag > maxLiveBlockAge {
 		return false
@@ -127,7 +141,8 @@ func (v *View) syncing(ours []string, now time.Time) bool {
 }
 
 func (v *View) setHealth(process State) {
-	v.Healthy, v.Reason = false, ""
+	v.Healthy = false
+	v.Reason = ""
 	switch {
 	case !v.Running && process == StateBackoff:
 		v.Reason = "the node is waiting to be started again"

@@ -129,7 +129,7 @@ func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 			v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer)
 		}
 		v.Voters = nil
-		if v.Running && (ok || errors.Is(err, ErrUnknownEndpoint) && !v.Savanna) { // Leap has no such endpoint
+		if v.Running && (ok || (errors.Is(err, ErrUnknownEndpoint) && !v.Savanna)) { // Leap has no such endpoint
 			v.Voters = votersOf(f)
 		}
 	})

@@ -141,7 +141,7 @@ type order struct {
 // New checks the configuration and locks the data directory, which may fail with ErrLocked. It starts nothing; if Run
 // is never called, Close releases the lock.
 func New(cfg Config) (*Supervisor, error) {
-	if cfg.Path == "" && cfg.Program == nil || cfg.ConfigDir == "" || cfg.DataDir == "" || cfg.Pipeline == nil || cfg.Client == nil && cfg.Ready == nil {
+	if (cfg.Path == "" && cfg.Program == nil) || cfg.ConfigDir == "" || cfg.DataDir == "" || cfg.Pipeline == nil || (cfg.Client == nil && cfg.Ready == nil) {
 		return nil, errors.New("node: Config needs ConfigDir, DataDir, Pipeline, Path or Program, and Client or Ready")
 	}
 	if cfg.Program == nil {
@@ -214,8 +214,12 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	running := s.order.up && (s.status.State == StateRunning || s.status.State == StateStarting)
 	seq := s.order.seq
 	if !running {
-		s.exits, s.rebuilds = nil, 0
-		seq = s.placeOrder(func(o *order) { o.up, o.args = true, args })
+		s.exits = nil
+		s.rebuilds = 0
+		seq = s.placeOrder(func(o *order) {
+			o.up = true
+			o.args = args
+		})
 	}
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.servedSeq >= seq }, s.isUp)
@@ -225,7 +229,10 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 // ErrClosed, ErrOvertaken or the context's error; in the last case the stop continues.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.mu.Lock()
-	seq := s.placeOrder(func(o *order) { o.up, o.args = false, nil })
+	seq := s.placeOrder(func(o *order) {
+		o.up = false
+		o.args = nil
+	})
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.servedSeq >= seq }, func(st Status) (bool, error) {
 		if st.State != StateStopped && s.currentOrder().up {
@@ -241,9 +248,15 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 		return err
 	}
 	s.mu.Lock()
-	s.exits, s.rebuilds = nil, 0
+	s.exits = nil
+	s.rebuilds = 0
 	var n uint64
-	s.placeOrder(func(o *order) { o.restart++; n = o.restart; o.up, o.args = true, args })
+	s.placeOrder(func(o *order) {
+		o.restart++
+		n = o.restart
+		o.up = true
+		o.args = args
+	})
 	s.mu.Unlock()
 	return s.await(ctx, func(st Status) bool { return st.restart >= n }, s.isUp)
 }
@@ -337,7 +350,10 @@ func (s *Supervisor) isUp(st Status) (bool, error) {
 // the lock and returns. Call it once. It returns an error only if an earlier manager's process cannot be stopped.
 func (s *Supervisor) Run(ctx context.Context) error {
 	defer func() {
-		s.set(func(st *Status) { st.State, st.runReturned = StateStopped, true })
+		s.set(func(st *Status) {
+			st.State = StateStopped
+			st.runReturned = true
+		})
 		if err := s.lock.Release(); err != nil {
 			s.log.Warn("data directory lock not released", "err", err)
 		}
@@ -356,7 +372,11 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		if !o.up && s.kept == nil {
 			<-s.sidecars.ended
 			s.set(func(st *Status) {
-				st.State, st.servedSeq, st.restart, st.Reason, st.Hint = StateStopped, o.seq, o.restart, "", ""
+				st.State = StateStopped
+				st.servedSeq = o.seq
+				st.restart = o.restart
+				st.Reason = ""
+				st.Hint = ""
 			})
 			p = plan{}
 			s.idle(ctx, o.seq, 0)
@@ -385,7 +405,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			continue
 		}
 		next, text := s.planRecovery(p, exit)
-		switch p = next; {
+		p = next
+		switch {
 		case next.replay:
 		case oneOffFailed:
 			s.giveUp(ctx, exit, cmp.Or(text, "it did not come up when started with one-off arguments"))

@@ -42,7 +42,8 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 		pipes = []*os.File{os.NewFile(uintptr(stderr), "stderr"), os.NewFile(uintptr(stdout), "stdout")}
 	}
 	r.drained = s.drain(pipes)
-	if r.mustStop = err != nil; r.mustStop {
+	r.mustStop = err != nil
+	if r.mustStop {
 		s.log.Warn("the running node cannot be adopted", "pid", kept.PID(), logkey.Reason, err)
 	} else {
 		s.log.Info("node adopted", "pid", kept.PID(), "program", kept.Node.Path, "tag", s.program.Tag)

@@ -37,7 +37,8 @@ func startChild(cmd *exec.Cmd) (*child.Process, error) {
 // startNode starts nodeos. If its parent process dies, nodeos saves its state and exits [L10]. A temporary Trial node
 // is killed instead.
 func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
-	cmd.Stdout, cmd.Stderr = stdout, stderr
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	if s.cfg.Nice {
 		return startChild(cmd)
 	}

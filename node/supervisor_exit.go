@@ -103,7 +103,7 @@ func (e Exit) String() string {
 // AtStart reports whether the node failed during startup: no process was created, or nodeos refused to start. Code 254
 // alone is not enough: nodeos exits with it for any exception, even after days.
 func (e Exit) AtStart() bool {
-	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || e.Code == 254 && !e.up
+	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || (e.Code == 254 && !e.up)
 }
 
 // Dirty reports whether nodeos found its database dirty: exit code 2 with the matching message, while no other process
@@ -372,7 +372,8 @@ func errorMessageAt(lines []string, i int) string {
 		if _, next := ParseLogLine(line); next || line == "" {
 			break
 		}
-		if line = strings.TrimPrefix(line, "rethrow"); strings.TrimSpace(line) != "" && !strings.HasPrefix(line, "  ") {
+		line = strings.TrimPrefix(line, "rethrow")
+		if strings.TrimSpace(line) != "" && !strings.HasPrefix(line, "  ") {
 			return strings.TrimSuffix(strings.TrimSpace(line), ": ")
 		}
 	}

@@ -85,7 +85,8 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 
 func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 	last := p.last
-	p.last, p.lastArrival = b, at
+	p.last = b
+	p.lastArrival = at
 	late := at.Sub(time.UnixMilli(b.Slot.UnixMilli()))
 	drift := at.Sub(p.since) - time.Duration(b.Slot-p.base.Slot)*chain.SlotMillis*time.Millisecond
 	switch {
@@ -106,7 +107,12 @@ func (p *Proof) observeHead(b chain.Block, at time.Time, near bool) {
 
 // resetCount resets the count, with b as the base.
 func (p *Proof) resetCount(b chain.Block, at time.Time, why string) {
-	p.base, p.last, p.since, p.lastArrival, p.count, p.why = b, b, at, at, 0, why
+	p.base = b
+	p.last = b
+	p.since = at
+	p.lastArrival = at
+	p.count = 0
+	p.why = why
 }
 
 // ProveConfig configures Prove.
@@ -146,7 +152,8 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 		if required := cmp.Or(cfg.Proof.Blocks, proofBlocks); text != last && cfg.Counted != nil {
 			cfg.Counted(min(cfg.Proof.count, required), required, text)
 		}
-		if last = text; proved {
+		last = text
+		if proved {
 			return nil
 		}
 		select {

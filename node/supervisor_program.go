@@ -43,7 +43,10 @@ func (s *Supervisor) selectProgram(ctx context.Context) error {
 	s.mu.Lock()
 	s.lastArgs = p.Args
 	s.mu.Unlock()
-	s.set(func(st *Status) { st.Tag, st.Path = p.Tag, p.Path })
+	s.set(func(st *Status) {
+		st.Tag = p.Tag
+		st.Path = p.Path
+	})
 	if p.Path == "" {
 		return fmt.Errorf("program %s: no path", p.Tag)
 	}
@@ -70,7 +73,7 @@ func (s *Supervisor) Replaced() string {
 	}
 	path, _ := exec.LookPath(args[0])
 	named, err := os.Stat(path)
-	if (args[0] == st.Path || filepath.IsAbs(args[0]) && err == nil) && !os.SameFile(running, named) {
+	if (args[0] == st.Path || (filepath.IsAbs(args[0]) && err == nil)) && !os.SameFile(running, named) {
 		return args[0]
 	}
 	return ""

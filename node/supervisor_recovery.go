@@ -32,7 +32,8 @@ func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	replaced, wait := s.cfg.Rescue(exit)
 	if wait != "" {
 		s.hold(ctx, exit, waitForSpace(func() string {
-			if replaced, wait = s.cfg.Rescue(exit); replaced {
+			replaced, wait = s.cfg.Rescue(exit)
+			if replaced {
 				return ""
 			}
 			return wait
@@ -107,15 +108,19 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	budget := s.tuning.Budget
 	exits, wait, ok := budget.next(s.exits, s.cfg.Now())
 	s.exits = exits
-	rebuilds, seq := s.rebuilds, s.status.servedSeq // a newer request takes effect immediately
+	// a newer request takes effect immediately
+	rebuilds := s.rebuilds
+	seq := s.status.servedSeq
 	s.mu.Unlock()
-	state, reason := StateFailed, exit.String()
+	state := StateFailed
+	reason := exit.String()
 	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuildTime); {
 	case exit.rebuildTime > 0 && rebuildDelay > 0:
 		wait, reason = rebuildDelay, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
 			rebuilds, meter.FormatDuration(rebuildDelay), exit)
 	case failure != "":
-		wait, reason = budget.Max, failure+": "+reason
+		wait = budget.Max
+		reason = failure + ": " + reason
 	case !ok:
 		reason = fmt.Sprintf("%d exits in %s, the last one %s", len(exits), budget.Window, exit)
 	default:

@@ -57,9 +57,15 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	begun := time.Now()
 	lastExit := s.Status().LastExit
 	s.set(func(st *Status) {
-		st.State, st.servedSeq, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
+		st.State = StateStarting
+		st.servedSeq = o.seq
+		st.restart = o.restart
+		st.Reason = ""
+		st.Hint = ""
 		st.Starts++
-		st.StartedAt, st.Next, st.Sidecars = s.cfg.Now(), time.Time{}, nil
+		st.StartedAt = s.cfg.Now()
+		st.Next = time.Time{}
+		st.Sidecars = nil
 		st.Replaying = slices.Contains(p.args, replayFlag)
 		if lastExit != nil && !lastExit.Asked {
 			st.Restarts++
@@ -72,7 +78,8 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		}
 		exit := Exit{Cause: CauseCannotStart, Code: -1, Detail: err.Error(), At: s.cfg.Now(), Asked: ctx.Err() != nil}
 		if errors.As(err, &exit.held) {
-			exit.Cause, exit.Detail = exit.held.Cause, exit.held.Error()
+			exit.Cause = exit.held.Cause
+			exit.Detail = exit.held.Error()
 		}
 		return s.publishExit(exit)
 	}
@@ -115,12 +122,16 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
 	exit.Detail = redact.Text(exit.Detail)
 	if forced != "" { // the data is intact unless SIGKILL was needed
-		exit.Cause, exit.Suspect = forced, signal == syscall.SIGKILL
+		exit.Cause = forced
+		exit.Suspect = signal == syscall.SIGKILL
 	}
 	var held *HeldError
 	if exit.Dirty() {
-		if held = s.Layout().inUseError(); held != nil {
-			exit.Cause, exit.Detail, exit.Suspect = CauseInUse, held.Text, false
+		held = s.Layout().inUseError()
+		if held != nil {
+			exit.Cause = CauseInUse
+			exit.Detail = held.Text
+			exit.Suspect = false
 		}
 	}
 	exit.Lines = lines[max(0, len(lines)-20):]
@@ -144,9 +155,13 @@ func (s *Supervisor) publishExit(exit Exit) Exit {
 			"ran", exit.Ran.Round(time.Millisecond), "suspect", exit.Suspect, "asked", exit.Asked)
 	}
 	s.set(func(st *Status) {
-		st.PID, st.LastExit, st.Replaying, st.Wrapper = 0, &exit, false, ""
+		st.PID = 0
+		st.LastExit = &exit
+		st.Replaying = false
+		st.Wrapper = ""
 		if isCrash(exit) {
-			st.Crashes, st.LastCrash = st.Crashes+1, &exit
+			st.Crashes++
+			st.LastCrash = &exit
 		}
 		if st.State == StateRunning { // a dead node never shows as running
 			st.State = StateStopping
@@ -236,7 +251,8 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if err != nil {
 		return nil, nil, err
 	}
-	ours, theirs = append(ours, stderr), append(theirs, w)
+	ours = append(ours, stderr)
+	theirs = append(theirs, w)
 	toStderr := w
 	if s.cfg.Stdout != nil {
 		if w, err = s.cfg.Stdout(); err != nil {
@@ -343,11 +359,15 @@ func (s *Supervisor) supervise(ctx context.Context, c runningNode, o order, ups 
 		if !terminating {
 			tick.Stop()
 		}
-		cur, wait := s.currentOrder(), time.Duration(0)
+		cur := s.currentOrder()
+		wait := time.Duration(0)
 		if s.cfg.StopDelay != nil && up {
 			wait = s.cfg.StopDelay()
 		}
-		s.set(func(st *Status) { st.State, st.servedSeq = StateStopping, cur.seq })
+		s.set(func(st *Status) {
+			st.State = StateStopping
+			st.servedSeq = cur.seq
+		})
 		if wait <= 0 {
 			stopSidecars()
 			return
@@ -381,7 +401,8 @@ func (s *Supervisor) supervise(ctx context.Context, c runningNode, o order, ups 
 				s.sidecars = s.startSidecars(s.sidecars)
 			}
 			s.set(func(st *Status) {
-				if st.Wrapper = wrapper; st.State == StateStarting {
+				st.Wrapper = wrapper
+				if st.State == StateStarting {
 					st.State = StateRunning
 				}
 			})

@@ -46,7 +46,8 @@ func noSidecars() *sidecars {
 
 // startSidecars starts the current program's sidecars after the previous ones have exited.
 func (s *Supervisor) startSidecars(last *sidecars) *sidecars {
-	list, env := s.program.Sidecars, s.program.Env
+	list := s.program.Sidecars
+	env := s.program.Env
 	if len(list) == 0 {
 		return last
 	}
@@ -71,7 +72,10 @@ func (s *Supervisor) startSidecars(last *sidecars) *sidecars {
 
 func (s *Supervisor) superviseSidecar(ctx context.Context, i int, sc Sidecar, env []string) {
 	log := s.log.With("sidecar", sc.Name)
-	defer s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID = StateStopped, 0 })
+	defer s.setSidecar(i, func(st *SidecarStatus) {
+		st.State = StateStopped
+		st.PID = 0
+	})
 	var exits []time.Time
 	for ctx.Err() == nil {
 		reason, err := s.runSidecar(ctx, i, sc, env, log)
@@ -93,7 +97,12 @@ func (s *Supervisor) superviseSidecar(ctx context.Context, i int, sc Sidecar, en
 			log.Error("sidecar stays down until the node's next start", logkey.Text, "or until it is tried again",
 				"in", wait, "exits", len(exits), "window", budget.Window, "last", reason)
 		}
-		s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = state, 0, reason; st.Restarts++ })
+		s.setSidecar(i, func(st *SidecarStatus) {
+			st.State = state
+			st.PID = 0
+			st.Reason = reason
+			st.Restarts++
+		})
 		_ = clock.Sleep(ctx, wait)
 	}
 }

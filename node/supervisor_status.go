@@ -49,7 +49,7 @@ type Status struct {
 // isCrash reports whether a node crashed. A refusal to start (as with a dirty database) does not count, nor does a
 // requested stop, or an exit caused by a full disk or a stop block.
 func isCrash(e Exit) bool {
-	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
+	died := e.up || e.Signal != 0 || (e.Cause == CauseUnknown && !e.AtStart()) || (e.Suspect && !e.Damaged())
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()
 }
 
