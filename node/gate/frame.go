@@ -55,13 +55,18 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	full := len(p)%pipeBuf == 0
 	switch {
 	case f.open:
-		f.trust, odd = untrusted, !f.full // a long message continues, or one directly follows another
+		// a long message continues, or one directly follows another
+		f.trust = untrusted
+		odd = !f.full
 	case full:
-		f.trust, f.text = untrusted, f.text[:0]
+		f.trust = untrusted
+		f.text = f.text[:0]
 	case f.full:
-		f.trust, f.text = doubtful, f.text[:0]
+		f.trust = doubtful
+		f.text = f.text[:0]
 	default:
-		f.trust, f.text = trusted, f.text[:0]
+		f.trust = trusted
+		f.text = f.text[:0]
 	}
 	if !f.full && !mayBeginLine(p) {
 		odd = true // another process wrote it, and a nodeos line may have merged with it
@@ -69,11 +74,15 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	switch {
 	case p[len(p)-1] != '\n':
 	case !f.twoWrites:
-		p, done, f.oneWrite = p[:len(p)-1], true, true
+		p = p[:len(p)-1]
+		done = true
+		f.oneWrite = true
 	case !full:
-		f.trust, odd = untrusted, odd || !f.exceptions
+		f.trust = untrusted
+		odd = odd || !f.exceptions
 	}
-	f.open, f.full = !done, full
+	f.open = !done
+	f.full = full
 	f.text = append(f.text, p[:min(len(p), maxMessageSize-len(f.text))]...)
 	return done, odd
 }
@@ -81,17 +90,21 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 // mayBeginLine reports whether a packet begins with a log header, possibly without the function name.
 func mayBeginLine(p []byte) bool {
 	s := trimJournalPrefix(string(p[:min(len(p), 2*headLen)]))
-	return hasHeader(s) || len(s) > headMethod && s[headMethod] == ']'
+	return hasHeader(s) || (len(s) > headMethod && s[headMethod] == ']')
 }
 
 func (f *framer) loneNewline() (done, violation bool) {
-	done, violation = f.open, !f.open && !f.full
+	done = f.open
+	violation = !f.open && !f.full
 	if f.open && f.trust != untrusted {
 		f.twoWrites = f.twoWrites || hasHeader(trimJournalPrefix(string(f.text)))
 		if f.oneWrite { // under two-write framing, the previous message had not ended
-			f.trust, violation = untrusted, true
+			f.trust = untrusted
+			violation = true
 		}
 	}
-	f.open, f.full, f.oneWrite = false, false, false
+	f.open = false
+	f.full = false
+	f.oneWrite = false
 	return done, violation
 }

@@ -172,7 +172,7 @@ func (g *Gate) hasKey(key k1.PublicKey) bool {
 func (g *Gate) Permit(p Permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if p.Epoch != 0 && p.Epoch < g.newestEpoch || p == g.permit {
+	if (p.Epoch != 0 && p.Epoch < g.newestEpoch) || p == g.permit {
 		return
 	}
 	if p.Epoch != g.permit.Epoch {

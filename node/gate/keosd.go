@@ -78,7 +78,8 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	path := strings.TrimSuffix(u.Path, keosdSignPath) // as in a signature-provider line
 	switch {
 	case u.Scheme == "unix" && u.Host == "" && strings.HasPrefix(path, "/"):
-		s.base, s.displayAddr = "http://localhost", "unix://"+path
+		s.base = "http://localhost"
+		s.displayAddr = "unix://" + path
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", path)
 		}

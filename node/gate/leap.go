@@ -50,7 +50,8 @@ var headReports = [...]struct{ prefix, method string }{
 // read handles a trusted line. It returns false if the line needs no Leap-specific handling. Like parseLine, it is
 // strict about lines that could permit a signature and lenient about those that revoke one.
 func (l *leapLog) read(s string, main []string) (logLine, bool) {
-	if s = trimJournalPrefix(s); !hasHeader(s) {
+	s = trimJournalPrefix(s)
+	if !hasHeader(s) {
 		return logLine{}, false
 	}
 	message := s[headLen:]
@@ -158,7 +159,8 @@ func (g *Gate) ExpectHead() func(head chain.Block) {
 	if g.run == nil {
 		return func(chain.Block) {}
 	}
-	l, headResets := &g.run.leap, g.run.leap.headResets
+	l := &g.run.leap
+	headResets := g.run.leap.headResets
 	return func(head chain.Block) {
 		g.mu.Lock()
 		defer g.mu.Unlock()

@@ -45,7 +45,9 @@ type logHealth struct {
 func (l *logHealth) read(line logLine, now chain.Slot) {
 	switch {
 	case line.kind == lineStart:
-		l.start, l.silentFrom, l.silentTo = "", 0, 0
+		l.start = ""
+		l.silentFrom = 0
+		l.silentTo = 0
 	case line.kind == lineTimer:
 		l.timer = ""
 	case line.thread != "":
@@ -53,7 +55,8 @@ func (l *logHealth) read(line logLine, now chain.Slot) {
 	case strings.HasPrefix(line.unknown, logline.Starting):
 		l.start = "unknown line " + quote(line.unknown)
 	case line.unknown != "":
-		l.timer, l.failedAt = "unknown line "+quote(line.unknown), now
+		l.timer = "unknown line " + quote(line.unknown)
+		l.failedAt = now
 	}
 }
 
@@ -68,7 +71,7 @@ func quote(message string) string {
 func (l *logHealth) problem(now chain.Slot) string {
 	failedRecently := now < l.failedAt+failureSlots
 	switch {
-	case l.stdoutProblem != "" && (l.unannounced >= maxUnannouncedRequests || l.unannounced > 0 && l.start != ""):
+	case l.stdoutProblem != "" && (l.unannounced >= maxUnannouncedRequests || (l.unannounced > 0 && l.start != "")):
 		return l.stdoutProblem
 	case l.start != "":
 		return l.start

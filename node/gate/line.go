@@ -70,7 +70,8 @@ func parseLine(s string, main []string) logLine {
 	if !hasHeader(s) {
 		return logLine{}
 	}
-	thread, message := s[headThread:headFile-1], s[headLen:]
+	thread := s[headThread : headFile-1]
+	message := s[headLen:]
 	switch {
 	case strings.HasPrefix(message, logline.Starting):
 		if l, ok := parseStart(message); ok && isTrustedHeader(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
@@ -157,7 +158,7 @@ func parseTimer(m string) (uint32, bool) {
 // parseNum parses a decimal number as nodeos prints it: no sign, no leading zero.
 func parseNum(s string) (uint32, bool) {
 	n, err := strconv.ParseUint(s, 10, 32)
-	return uint32(n), err == nil && (s == "0" || s[0] >= '1' && s[0] <= '9')
+	return uint32(n), err == nil && (s == "0" || (s[0] >= '1' && s[0] <= '9'))
 }
 
 func isName(s string) bool {

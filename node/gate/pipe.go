@@ -77,7 +77,8 @@ func (g *Gate) begin(r *run) {
 	g.mu.Lock()
 	g.runs++
 	r.id = g.runs
-	g.run, g.lastStarted = r, 0
+	g.run = r
+	g.lastStarted = 0
 	g.mu.Unlock()
 	go g.deliver(r)
 	go g.read(r)
@@ -112,7 +113,8 @@ func (g *Gate) read(r *run) {
 			<-time.After(readPause)
 		}
 		for empty := false; !empty; {
-			if empty, ended = g.drainBatch(r); !empty {
+			empty, ended = g.drainBatch(r)
+			if !empty {
 				burst = time.Now()
 			}
 		}
@@ -233,7 +235,8 @@ func (g *Gate) line(r *run, text string) {
 	}
 	l.oneWrite = r.frame.oneWrite
 	if r.leap.active { // Leap's stream contains untrusted text with raw newlines
-		r.frame.exceptions, r.frame.twoWrites = true, true
+		r.frame.exceptions = true
+		r.frame.twoWrites = true
 	}
 	if l.thread != "" {
 		r.otherThread = strings.TrimRight(l.thread, " ")

@@ -68,7 +68,8 @@ type refusals struct {
 
 func (m *refusals) add(r Refusal) {
 	if slot := chain.SlotAt(r.At.UnixMilli()); slot != m.slot {
-		m.slot, m.count = slot, 0
+		m.slot = slot
+		m.count = 0
 	}
 	m.count++
 	if r.Reason != ReasonBadRequest &&

@@ -38,7 +38,8 @@ var (
 // without sending a byte.
 func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 	buf := make([]byte, maxHead+maxBody)
-	n, end := 0, -1
+	n := 0
+	end := -1
 	for end < 0 {
 		if n >= maxHead {
 			return digest, key, fmt.Errorf("%w: its header is longer than %d bytes", errRequest, maxHead)

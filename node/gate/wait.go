@@ -46,7 +46,8 @@ func (g *Gate) needsExtension(q *request) bool {
 		return false
 	}
 	if q.awaited == nil {
-		q.awaited, g.waitingSlot = g.run.block, g.run.block.slot
+		q.awaited = g.run.block
+		g.waitingSlot = g.run.block.slot
 		g.notify()
 	}
 	return true
