@@ -74,7 +74,8 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 		if err == nil {
 			whole = whole && e.first.Number() == bundle.First
 		} else {
-			whole, skipsLeft = whole && skipsLeft <= 0, skipsLeft-1
+			whole = whole && skipsLeft <= 0
+			skipsLeft--
 		}
 		switch belowTip := bundle.Last < a.span.Load().Final.Number(); { // the tip must be in the journal
 		case whole && top != nil:

@@ -139,7 +139,8 @@ func (a *Archive) put(b *block.Block, m marks) error {
 }
 
 func (a *Archive) admit(h block.Header, m marks) (bool, error) {
-	c, number := &a.chain, h.Number()
+	c := &a.chain
+	number := h.Number()
 	if number < block.First || number > dbin.MaxNumber || h.Parent.Number() != number-1 {
 		return false, fmt.Errorf("block %d cannot follow block %d", number, h.Parent.Number())
 	}
@@ -170,7 +171,8 @@ func (a *Archive) write(b *block.Block, m marks) error {
 	}
 	payload := b.Payload
 	if c.afterStop(b.Number()) {
-		payload, m = nil, m|headerOnly
+		payload = nil
+		m |= headerOnly
 	}
 	if len(payload) > dbin.MaxPayload {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", block.ErrTooLarge, len(payload), dbin.MaxPayload)

@@ -37,9 +37,11 @@ func (a *Archive) unchecked() ranges {
 
 func (a *Archive) audit(ctx context.Context) error {
 	a.mu.Lock()
-	expected, whole, ready := a.unchecked(), !a.audited, a.chain.startSearched
+	expected := a.unchecked()
+	whole := !a.audited
+	ready := a.chain.startSearched
 	a.mu.Unlock()
-	if !ready || !whole && len(expected) == 0 {
+	if !ready || (!whole && len(expected) == 0) {
 		return nil
 	}
 	wanted := Range{block.First, dbin.MaxNumber}
@@ -77,7 +79,8 @@ func (a *Archive) audit(ctx context.Context) error {
 // markMissing turns bundles that are gone from the store into a gap. The caller holds a.mu.
 func (a *Archive) markMissing(gone ranges) {
 	a.listed = a.listed.without(gone)
-	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {
+	gone = gone.within(a.chain.bundled).without(a.spool.blocks())
+	if len(gone) > 0 {
 		a.log.Warn("bundles have disappeared from the store", "first", gone[0].First, "last", gone.last())
 		a.chain.dropBundles(gone)
 		a.publish(true)

@@ -19,7 +19,7 @@ func (c *cache) add(e *entry, b *block.Block) {
 	_, _ = share(&e.shared, len(b.Payload), func() (*block.Block, error) { return b, nil })
 	c.entries = append(c.entries, e)
 	c.bytes += cap(b.Payload)
-	for len(c.entries) > cacheBlocks || len(c.entries) > 1 && c.bytes > cacheBytes {
+	for len(c.entries) > cacheBlocks || (len(c.entries) > 1 && c.bytes > cacheBytes) {
 		oldest := c.entries[0]
 		c.bytes -= cap(oldest.cached.Payload)
 		oldest.cached = nil

@@ -139,7 +139,8 @@ func (c *chain) span() block.Span {
 	s := block.Span{Final: c.tip, Head: c.tip}
 	for _, e := range slices.Backward(c.branch) {
 		if !e.is(headerOnly) {
-			s.First, s.Head = c.root(), e.Header
+			s.First = c.root()
+			s.Head = e.Header
 			break
 		}
 	}
@@ -147,7 +148,8 @@ func (c *chain) span() block.Span {
 		s.First = max(c.have[i].First, c.start)
 	}
 	if earliest := max(c.start, block.First); s.First > earliest && (c.start != 0 || !c.startSearched) {
-		s.Earliest, s.Searching = earliest, !c.startSearched
+		s.Earliest = earliest
+		s.Searching = !c.startSearched
 	}
 	return s
 }
@@ -221,7 +223,8 @@ func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
 		if e == nil || e.is(onBranch) {
 			break
 		}
-		path, bottom = append(path, e), e.Parent
+		path = append(path, e)
+		bottom = e.Parent
 	}
 	return path, bottom
 }

@@ -95,7 +95,8 @@ func (a *Archive) snapshot() checkpoint {
 	c := &a.chain
 	saved := checkpoint{Version: checkpointVersion, End: a.journal.end, Bundled: slices.Clone(c.bundled)}
 	if c.startSearched {
-		saved.Explored, saved.Conflicts = a.origin(), map[string]savedConflict{}
+		saved.Explored = a.origin()
+		saved.Conflicts = map[string]savedConflict{}
 		for name, conflict := range a.conflicts {
 			saved.Conflicts[name] = savedConflict{conflict.err.Error(), conflict.missingFile}
 		}

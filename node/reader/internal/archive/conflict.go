@@ -80,7 +80,9 @@ func (a *Archive) recordConflictLocked(name string, cause error) (err error) {
 	if !known && len(a.conflicts) < maxListedConflicts {
 		a.log.Error("the store has a bundle that the reader cannot accept", logkey.Err, err)
 	}
-	if c.err, c.seen = err, time.Now(); c.first.IsZero() {
+	c.err = err
+	c.seen = time.Now()
+	if c.first.IsZero() {
 		c.first = c.seen
 	}
 	a.conflicts[name], a.conflictsDirty = c, a.conflictsDirty || !known

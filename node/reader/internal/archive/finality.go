@@ -48,7 +48,7 @@ func (c *chain) trimBranch() {
 		return
 	}
 	if root := c.branch[0]; c.checkFinalIDs(root.Parent, root.ID) != nil ||
-		root.is(headerOnly) && c.have.contains(c.stop) {
+		(root.is(headerOnly) && c.have.contains(c.stop)) {
 		c.truncateBranch(0)
 	}
 }

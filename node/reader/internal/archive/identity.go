@@ -21,7 +21,8 @@ var errTimeMismatch = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink
 // last final block. This distinguishes chains even if their block ranges are far apart.
 func (c *chain) checkTimeline(h block.Header) error {
 	const slot, tolerance = 500 * time.Millisecond, time.Minute
-	low, high := h, c.tip
+	low := h
+	high := c.tip
 	if low.Number() > high.Number() {
 		low, high = high, low
 	}
@@ -77,7 +78,8 @@ func (a *Archive) claim(ctx context.Context) error {
 		return err
 	}
 	a.mu.Lock()
-	c, stored := &a.chain, a.listed
+	c := &a.chain
+	stored := a.listed
 	ours := a.audited && a.survey.chainCompared && len(a.conflicts) == 0 && len(stored) == 1 && len(c.have) == 1 &&
 		c.bundled.contains(stored.last())
 	a.mu.Unlock()

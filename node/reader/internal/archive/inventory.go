@@ -33,7 +33,8 @@ func inJournalOrder(a, b *entry) int {
 
 func (c *chain) readyToBundle() (ready ranges) {
 	for _, r := range c.have.without(c.bundled) {
-		if r = r.wholeBundles(); r.First <= r.Last {
+		r = r.wholeBundles()
+		if r.First <= r.Last {
 			ready = append(ready, r)
 		}
 	}
@@ -45,13 +46,13 @@ func (c *chain) isForkedOut(e *entry) bool { return !e.is(final) && c.have.conta
 
 // neededUploads returns the uploads that a block still needs, as the marks inOneBlock and inForked.
 func (c *chain) neededUploads(e *entry, oneBlocks, finishing bool) (files marks) {
-	if e.is(headerOnly) || e.is(filled) && !e.is(final|onBranch) {
+	if e.is(headerOnly) || (e.is(filled) && !e.is(final|onBranch)) {
 		return 0
 	}
 	if c.isForkedOut(e) {
 		files |= inForked
 	}
-	if oneBlocks || finishing && !c.isForkedOut(e) && !c.bundled.contains(e.Number()) {
+	if oneBlocks || (finishing && !c.isForkedOut(e) && !c.bundled.contains(e.Number())) {
 		files |= inOneBlock
 	}
 	return files &^ e.marks
@@ -60,8 +61,8 @@ func (c *chain) neededUploads(e *entry, oneBlocks, finishing bool) (files marks)
 // release drops the entries that are no longer needed. The journal keeps their records until the next checkpoint.
 func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
-		if c.afterStop(number) && c.have.contains(c.stop) ||
-			c.have.contains(number) && number+keptRecentBlocks <= c.tip.Number() {
+		if (c.afterStop(number) && c.have.contains(c.stop)) ||
+			(c.have.contains(number) && number+keptRecentBlocks <= c.tip.Number()) {
 			for _, e := range slices.Clone(siblings) {
 				if c.neededUploads(e, oneBlocks, false) == 0 &&
 					(e.is(headerOnly) || c.isForkedOut(e) || c.bundled.contains(number)) {

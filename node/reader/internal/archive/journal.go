@@ -102,7 +102,8 @@ func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error
 		_ = j.file.Truncate(e.at.Offset) // only to free the space; the next record overwrites any leftovers
 		return nil, err
 	}
-	if j.end = j.after(e); j.end.Segment != e.at.Segment {
+	j.end = j.after(e)
+	if j.end.Segment != e.at.Segment {
 		j.close()
 	}
 	return e, nil

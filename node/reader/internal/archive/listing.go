@@ -129,14 +129,16 @@ func (l *lister) list(ctx context.Context, prefix string, limit int) (complete b
 		if err != nil {
 			return false, err
 		}
-		if count++; count == limit && len(prefix) < pageDigits {
+		count++
+		if count == limit && len(prefix) < pageDigits {
 			return false, nil
 		}
 		if count%pageSize == 0 && clock.Sleep(ctx, l.pause) != nil {
 			return false, context.Cause(ctx)
 		}
 		if base, ok := parseBundleName(object.Name); ok {
-			if bases = append(bases, base); object.Size == 0 && l.wanted.contains(bundleOf(base).Last) {
+			bases = append(bases, base)
+			if object.Size == 0 && l.wanted.contains(bundleOf(base).Last) {
 				l.empty = append(l.empty, base)
 			}
 			if l.large != nil && object.Size > minTransfer {
@@ -157,9 +159,13 @@ func (l *lister) list(ctx context.Context, prefix string, limit int) (complete b
 
 // prefixes returns at most two name prefixes that together cover the bundles of a range.
 func prefixes(r Range) []string {
-	first, last, digits := r.First/dbin.BundleSize, r.Last/dbin.BundleSize, 8
+	first := r.First / dbin.BundleSize
+	last := r.Last / dbin.BundleSize
+	digits := 8
 	for last-first > 1 {
-		first, last, digits = first/10, last/10, digits-1
+		first /= 10
+		last /= 10
+		digits--
 	}
 	if digits == 0 {
 		return []string{""}

@@ -18,7 +18,8 @@ import (
 func (a *Archive) oneBlock(
 	listed []backup.Object, id block.ID, get func(backup.Object) ([]byte, error),
 ) (*block.Block, error) {
-	failure, prefix := block.ErrNotFound, dbin.OneBlockPrefix(id)
+	failure := block.ErrNotFound
+	prefix := dbin.OneBlockPrefix(id)
 	for _, file := range listed {
 		if !strings.HasPrefix(path.Base(file.Name), prefix) {
 			continue
@@ -44,7 +45,8 @@ func (a *Archive) ancestor(
 	for _, file := range listed {
 		number, _, ok := dbin.ParseOneBlockName(path.Base(file.Name))
 		if ok && number >= first && number < id.Number() {
-			upcoming, first = append(upcoming, file), number+1
+			upcoming = append(upcoming, file)
+			first = number + 1
 		}
 	}
 	slices.Reverse(upcoming)
@@ -94,7 +96,8 @@ func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		blocks, id = append(blocks, b), b.Parent
+		blocks = append(blocks, b)
+		id = b.Parent
 	}
 	slices.Reverse(blocks)
 	err = a.putBundle(ctx, blocks)

@@ -44,10 +44,12 @@ func (p *Prefetcher) Get(ctx context.Context, file backup.Object, upcoming iter.
 	if err := ctx.Err(); err != nil { // a finished download would hide the error
 		return nil, err
 	}
-	wanted, ahead := p.take(ctx, file.Name), map[string]*prefetch{}
+	wanted := p.take(ctx, file.Name)
+	ahead := map[string]*prefetch{}
 	total := transferWeight(file.Size)
 	for next := range upcoming {
-		if total += transferWeight(next.Size); total > transferBytes {
+		total += transferWeight(next.Size)
+		if total > transferBytes {
 			break
 		}
 		ahead[next.Name] = p.take(ctx, next.Name)

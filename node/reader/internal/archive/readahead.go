@@ -51,7 +51,8 @@ func (s *shelf) prefetchFor(r *readAhead, base uint32) bool {
 		}
 		s.load(base, s.ahead, s.estimatedSize)
 	}
-	r.prefetched, s.streams[r] = append(r.prefetched, s.hold(base)), true
+	r.prefetched = append(r.prefetched, s.hold(base))
+	s.streams[r] = true
 	return true
 }
 
@@ -63,7 +64,8 @@ func (s *shelf) revoke(floor int) bool {
 	for r := range s.streams {
 		if last := len(r.prefetched) - 1; last >= 0 && r.prefetched[last].loaded {
 			if rest := s.sizeOf(r.prefetched[:last]); rest >= floor {
-				largest, floor = r, rest
+				largest = r
+				floor = rest
 			}
 		}
 	}
@@ -72,7 +74,8 @@ func (s *shelf) revoke(floor int) bool {
 	}
 	last := len(largest.prefetched) - 1
 	s.drop(largest.prefetched[last])
-	largest.prefetched, largest.window = slices.Delete(largest.prefetched, last, last+1), last
+	largest.prefetched = slices.Delete(largest.prefetched, last, last+1)
+	largest.window = last
 	return true
 }
 

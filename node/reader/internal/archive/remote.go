@@ -57,7 +57,8 @@ func (s semaphore) release() { <-s }
 
 func newRemote(config Config) *remote {
 	r := &remote{open: config.openStore, chainID: config.ChainID, opening: make(semaphore, 1)}
-	r.envFile, r.env = config.EnvFile, config.Env
+	r.envFile = config.EnvFile
+	r.env = config.Env
 	if r.chainID == nil {
 		r.chainID = func() string { return "" }
 	}
@@ -90,7 +91,8 @@ func (r *remote) store(ctx context.Context) (backup.Store, error) {
 	}
 	if id := r.chainID(); id != "" && id != r.verified {
 		marked, err := storemark.Check(ctx, r.opened, id)
-		if r.marked.Store(marked && err == nil); err != nil {
+		r.marked.Store(marked && err == nil)
+		if err != nil {
 			return nil, err
 		}
 		r.verified = id

@@ -48,7 +48,7 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 			return false, err
 		}
 	}
-	if searchDue && v.missingBlock.Load() != 0 || errors.Is(a.uploader.lastError(), ErrOtherChain) {
+	if (searchDue && v.missingBlock.Load() != 0) || errors.Is(a.uploader.lastError(), ErrOtherChain) {
 		v.checked = false
 	}
 	if searchDue && v.checked {
@@ -64,8 +64,10 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	}
 	a.mu.Lock()
 	c := &a.chain
-	horizon, finishing := min(c.highestIrreversible(), c.expectedRange().Last), a.finishing
-	hasFinal, have := c.tip.Number() != 0, slices.Clone(c.have)
+	horizon := min(c.highestIrreversible(), c.expectedRange().Last)
+	finishing := a.finishing
+	hasFinal := c.tip.Number() != 0
+	have := slices.Clone(c.have)
 	wanted := c.gaps()
 	if !v.olderBundlesImported && c.start == 0 && hasFinal {
 		wanted = have.missing(Range{block.First, horizon})
@@ -110,7 +112,8 @@ func (a *Archive) probe(ctx context.Context) error {
 	}
 	found, err := a.remote.survey(ctx, Range{span.First - 1, span.First - 1})
 	if len(found) > 0 {
-		a.survey.checked, a.survey.probedFirst = false, span.First
+		a.survey.checked = false
+		a.survey.probedFirst = span.First
 	}
 	return err
 }
@@ -129,7 +132,8 @@ func (a *Archive) check(ctx context.Context) (err error) {
 	}
 	a.mu.Unlock()
 
-	missingBlock, gone := v.missingBlock.Load(), expected
+	missingBlock := v.missingBlock.Load()
+	gone := expected
 	if len(expected) > 0 && !v.empty {
 		split := max(dbin.Base(missingBlock), expected[0].First)
 		for _, part := range []Range{{expected[0].First, split - 1}, {split, expected.last()}} {
@@ -144,7 +148,9 @@ func (a *Archive) check(ctx context.Context) (err error) {
 		}
 	}
 	v.missingBlock.CompareAndSwap(missingBlock, 0)
-	v.checked, v.chainCompared, v.olderBundlesImported = true, false, false
+	v.checked = true
+	v.chainCompared = false
+	v.olderBundlesImported = false
 
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -201,17 +201,19 @@ func (s *shelf) releaseBundle(b *cachedBundle) {
 
 // drop releases a reference to a bundle. The caller holds s.mu.
 func (s *shelf) drop(b *cachedBundle) {
-	if b.users--; b.users > 0 || b.err != nil {
+	b.users--
+	if b.users > 0 || b.err != nil {
 		return
 	}
-	b.idleElem, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
+	b.idleElem = s.idle.PushBack(b)
+	s.idleSize += b.size
 	// Discard an overflow file before the kernel flushes it to disk. But keep a bundle that can never fit in memory;
 	// otherwise reading each of its blocks would require another download.
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}
-	for s.idle.Len() > 0 && s.ctx.Err() != nil || s.idle.Len() > idleBundles ||
-		s.idle.Len() > 1 && s.idleSize > idleBytes {
+	for (s.idle.Len() > 0 && s.ctx.Err() != nil) || s.idle.Len() > idleBundles ||
+		(s.idle.Len() > 1 && s.idleSize > idleBytes) {
 		s.discardOldest()
 	}
 }
@@ -219,7 +221,8 @@ func (s *shelf) drop(b *cachedBundle) {
 func (s *shelf) removeIdle(b *cachedBundle) {
 	if b.idleElem != nil {
 		s.idle.Remove(b.idleElem)
-		b.idleElem, s.idleSize = nil, s.idleSize-b.size
+		b.idleElem = nil
+		s.idleSize -= b.size
 	}
 }
 

@@ -96,7 +96,9 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 // blocks yields a range of blocks on the head's branch, and stops after an error.
 func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
-		next, stopped, ahead := r.First, false, &readAhead{last: r.Last}
+		next := r.First
+		stopped := false
+		ahead := &readAhead{last: r.Last}
 		defer a.shelf.release(ahead, r.Last)
 		send := func(b *block.Block) bool {
 			stopped = !yield(b, nil) || next == r.Last
@@ -162,7 +164,8 @@ func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead,
 // downloadAhead prefetches the bundles after a block's bundle, as memory allows.
 func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 	for range a.shelf.window(ahead) {
-		if number = bundleOf(number).Last + 1; number > ahead.last {
+		number = bundleOf(number).Last + 1
+		if number > ahead.last {
 			return
 		}
 		if e, err := a.locate(number); e != nil || err != nil || !a.shelf.prefetchFor(ahead, number) {

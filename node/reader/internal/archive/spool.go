@@ -153,7 +153,8 @@ func (a *Archive) nextBundle() (entries []*entry) {
 }
 
 func (a *Archive) packBundle(entries []*entry) error {
-	first, last := entries[0], entries[len(entries)-1]
+	first := entries[0]
+	last := entries[len(entries)-1]
 	a.mu.Lock()
 	_, exists := a.spool.search(first.Number()) // written just before a crash
 	if exists {

@@ -40,11 +40,13 @@ func (u *unpacked) fill(blocks iter.Seq2[*block.Block, error]) error {
 		data = s2.Encode(data[:cap(data)], b.Payload)
 		at := &unpackedBlock{Header: b.Header, size: len(b.Payload), offset: u.size - u.reserved, length: len(data)}
 		if u.reserve(len(data)) {
-			at.data, u.reserved = bytes.Clone(data), u.reserved+len(data)
+			at.data = bytes.Clone(data)
+			u.reserved += len(data)
 		} else if u.spill(data, at.offset) != nil { // a full disk must not stop clients
 			at.data = bytes.Clone(data)
 		}
-		u.blocks, u.size = append(u.blocks, at), u.size+len(data)
+		u.blocks = append(u.blocks, at)
+		u.size += len(data)
 	}
 	return nil
 }

@@ -76,9 +76,12 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 		if err = limiter.Acquire(failed, weight); err != nil {
 			break
 		}
-		previous, cleared := last, make(chan struct{})
-		previousDone, done := lastDone, make(chan struct{})
-		last, lastDone = cleared, done
+		previous := last
+		cleared := make(chan struct{})
+		previousDone := lastDone
+		done := make(chan struct{})
+		last = cleared
+		lastDone = done
 		awaitTurn := sync.OnceValue(func() error { return closeAfter(failed, previous, cleared) })
 		group.Go(func() error {
 			if err := a.uploadBundle(ctx, b.base, awaitTurn); err != nil {
