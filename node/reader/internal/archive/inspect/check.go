@@ -127,15 +127,18 @@ func (c *checker) selectRange(listed []archive.Range) (found []archive.Range) {
 	_, last := dbin.Bounds(min(cmp.Or(o.To, dbin.MaxNumber), dbin.MaxNumber))
 	next := first
 	for _, r := range listed {
-		if r = (archive.Range{First: max(r.First, first), Last: min(r.Last, last)}); r.First > r.Last {
+		r = (archive.Range{First: max(r.First, first), Last: min(r.Last, last)})
+		if r.First > r.Last {
 			continue
 		}
 		if r.First > next && (o.From != 0 || len(found) > 0) {
 			c.problem(Missing, next, r.First-1, "")
 		}
-		found, next = append(found, r), r.Last+1
+		found = append(found, r)
+		next = r.Last + 1
 		c.report.Bundles += int(r.Last-r.First)/dbin.BundleSize + 1
-		c.report.First, c.report.Last = found[0].First, r.Last
+		c.report.First = found[0].First
+		c.report.Last = r.Last
 	}
 	if o.To != 0 && next <= last {
 		c.problem(Missing, next, last, "")
@@ -200,7 +203,8 @@ func (c *checker) read(ctx context.Context, number, end uint32, lowest bool) err
 			c.problem(kindOf(err), first, last, err.Error())
 			return nil
 		}
-		if newest = b.Header; oldest.Number() == 0 {
+		newest = b.Header
+		if oldest.Number() == 0 {
 			oldest = b.Header
 		}
 	}

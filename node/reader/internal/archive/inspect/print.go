@@ -105,7 +105,8 @@ func Print(w io.Writer, r io.Reader, numbers []uint32) error {
 		if err != nil {
 			return err
 		}
-		if last = b.Number(); first == 0 {
+		last = b.Number()
+		if first == 0 {
 			first = last
 		}
 		if len(numbers) > 0 && !slices.Contains(numbers, b.Number()) {
