@@ -105,7 +105,8 @@ func (e *encoder) collectPacked(f *field, data []byte) error {
 		if n < 0 {
 			return protowire.ParseError(n)
 		}
-		e.values, data = append(e.values, value{field: f, number: number}), data[n:]
+		e.values = append(e.values, value{field: f, number: number})
+		data = data[n:]
 	}
 	return nil
 }

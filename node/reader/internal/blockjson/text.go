@@ -18,11 +18,14 @@ func appendString(dst, s []byte) []byte {
 		for plain < len(s) && s[plain]-' ' <= '~'-' ' && s[plain] != '"' && s[plain] != '\\' {
 			plain++
 		}
-		if dst, s = append(dst, s[:plain]...), s[plain:]; len(s) == 0 {
+		dst = append(dst, s[:plain]...)
+		s = s[plain:]
+		if len(s) == 0 {
 			break
 		}
 		r, size := utf8.DecodeRune(s)
-		switch s = s[size:]; {
+		s = s[size:]
+		switch {
 		case r == '"' || r == '\\':
 			dst = append(dst, '\\', byte(r))
 		case r == '\n':
