@@ -110,7 +110,7 @@ func (c *certificates) forClient(hello *tls.ClientHelloInfo) (config *tls.Config
 	switch member, public, loadErr := c.load(); {
 	case loadErr != nil:
 		return nil, loadErr
-	case member == nil || public != nil && hello.ServerName != memberServerName:
+	case member == nil || (public != nil && hello.ServerName != memberServerName):
 		config = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*public}}
 	default:
 		if config, err = member.API(func(string) {}).GetConfigForClient(hello); err != nil {

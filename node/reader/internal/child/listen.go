@@ -24,7 +24,10 @@ func (c *child) listen(ctx context.Context) {
 	for c.job.Load().Listen != "" {
 		listener, err := c.openListener(ctx)
 		if err == nil {
-			c.update(func(s *wire.Reader) { s.Listen, s.ListenError = listener.Addr().String(), "" })
+			c.update(func(s *wire.Reader) {
+				s.Listen = listener.Addr().String()
+				s.ListenError = ""
+			})
 			c.log.Info("serving gRPC", "address", listener.Addr().String())
 			err = c.server.Serve(listener)
 			c.update(func(s *wire.Reader) { s.Listen = "" })

@@ -19,7 +19,8 @@ const (
 // PaceCollections adapts the garbage collector to the size of the heap until ctx ends.
 func PaceCollections(ctx context.Context) {
 	const smallestHeap = 4 << 20 // Go's minimum heap, which also scales with GOGC
-	live, percent := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, 0
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	percent := 0
 	for ok := true; ok; ok = clock.Sleep(ctx, reportInterval/5) == nil {
 		metrics.Read(live)
 		if next := max(int(100*minHeapGrowth/max(live[0].Value.Uint64(), smallestHeap)), minGCPercent); next != percent {

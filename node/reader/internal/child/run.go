@@ -58,7 +58,8 @@ func Run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
 }
 
 func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
-	jobs, job := json.NewDecoder(stdin), new(Job)
+	jobs := json.NewDecoder(stdin)
+	job := new(Job)
 	if err := jobs.Decode(job); err != nil {
 		return fmt.Errorf("cannot read the job: %w", err)
 	}
@@ -114,8 +115,12 @@ func (c *child) receiveJobs(jobs *json.Decoder) {
 			return
 		}
 		job := *c.job.Load()
-		job.ChainID, job.Tokens, job.TokensKnown = update.ChainID, update.Tokens, update.TokensKnown
-		job.Admitted, job.Removed, job.Peers = update.Admitted, update.Removed, update.Peers
+		job.ChainID = update.ChainID
+		job.Tokens = update.Tokens
+		job.TokensKnown = update.TokensKnown
+		job.Admitted = update.Admitted
+		job.Removed = update.Removed
+		job.Peers = update.Peers
 		c.job.Store(&job)
 		if c.opened.Load() {
 			c.server.Reauthorize()
@@ -188,9 +193,11 @@ func (c *child) work(ctx context.Context) {
 	c.setState(wire.ReaderStopping)
 	stopReading()
 
-	drainCtx, drainTimeout := context.WithoutCancel(ctx), shutdownDrainTimeout
+	drainCtx := context.WithoutCancel(ctx)
+	drainTimeout := shutdownDrainTimeout
 	if complete {
-		drainCtx, drainTimeout = ctx, stopBlockDrainTimeout
+		drainCtx = ctx
+		drainTimeout = stopBlockDrainTimeout
 	}
 	drainCtx, cancel := context.WithTimeout(drainCtx, drainTimeout)
 	defer cancel()

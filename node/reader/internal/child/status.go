@@ -38,7 +38,10 @@ func (c *child) report(ctx context.Context, stdout io.Writer) {
 // status adds the components' status to the child's own.
 func (c *child) status(s wire.Reader) wire.Reader {
 	job := c.job.Load()
-	s.Store, s.StartBlock, s.StopBlock, s.TLS = store.Mask(job.Store), job.StartBlock, job.StopBlock, job.TLS
+	s.Store = store.Mask(job.Store)
+	s.StartBlock = job.StartBlock
+	s.StopBlock = job.StopBlock
+	s.TLS = job.TLS
 	if !c.opened.Load() {
 		return s
 	}
@@ -46,10 +49,15 @@ func (c *child) status(s wire.Reader) wire.Reader {
 
 	reading := c.follower.Status()
 	s.BacklogBytes = reading.Backlog
-	s.Counters.Lines, s.Counters.Bytes, s.Counters.Blocks = reading.Lines, reading.Bytes, reading.Blocks
+	s.Counters.Lines = reading.Lines
+	s.Counters.Bytes = reading.Bytes
+	s.Counters.Blocks = reading.Blocks
 	if s.State == wire.ReaderRunning { // in later states the input no longer matters
-		if s.NeedsNodeRestart = reading.NeedsRestart; reading.Failure != nil {
-			s.State, s.Error, s.Hint = wire.ReaderFailed, reading.Failure.Text, reading.Failure.Hint
+		s.NeedsNodeRestart = reading.NeedsRestart
+		if reading.Failure != nil {
+			s.State = wire.ReaderFailed
+			s.Error = reading.Failure.Text
+			s.Hint = reading.Failure.Hint
 		}
 	}
 
@@ -58,8 +66,10 @@ func (c *child) status(s wire.Reader) wire.Reader {
 	if serving.Relayers > 0 && !job.OneBlocks {
 		s.Advice = wire.AdviceOneBlocks
 	}
-	s.Counters.Streams, s.Counters.StreamsRefused = serving.Opened, serving.Refused[firehose.ReasonStreams]
-	s.Counters.SentBlocks, s.Counters.SentBytes = serving.Blocks, serving.Bytes
+	s.Counters.Streams = serving.Opened
+	s.Counters.StreamsRefused = serving.Refused[firehose.ReasonStreams]
+	s.Counters.SentBlocks = serving.Blocks
+	s.Counters.SentBytes = serving.Bytes
 	return s
 }
 
@@ -69,15 +79,19 @@ func (c *child) addArchive(s *wire.Reader) {
 		s.First, s.Final = span.First, span.Final.Number()
 	}
 	a := c.archive.Status()
-	s.LastBundled, s.LastUploaded, s.Conflicts = a.Bundled, a.Uploaded, a.Conflicts
-	s.Counters.Uploads, s.Counters.UploadFailures = a.Uploads, a.UploadFailures
+	s.LastBundled = a.Bundled
+	s.LastUploaded = a.Uploaded
+	s.Conflicts = a.Conflicts
+	s.Counters.Uploads = a.Uploads
+	s.Counters.UploadFailures = a.UploadFailures
 	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
 	if err := cmp.Or(a.DiskError, a.StoreError); err != nil {
 		s.StoreError = hint.Format(err.Error(), store.Hint(err))
 	}
 	s.FirstConflict = a.FirstConflict
 	if errors.Is(a.StoreError, archive.ErrOtherChain) && len(s.Conflicts) == 0 {
-		s.Conflicts, s.FirstConflict = []string{a.StoreError.Error()}, storemark.Name
+		s.Conflicts = []string{a.StoreError.Error()}
+		s.FirstConflict = storemark.Name
 	}
 	for _, r := range a.Unchecked {
 		s.Unchecked = append(s.Unchecked, wire.BlockRange{From: r.First, To: r.Last})
@@ -103,13 +117,21 @@ func (c *child) update(change func(*wire.Reader)) bool {
 }
 
 func (c *child) setState(state string) {
-	c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = state, "", "" })
+	c.update(func(s *wire.Reader) {
+		s.State = state
+		s.Error = ""
+		s.Hint = ""
+	})
 }
 
 // fail records a failure. remedy is used unless the error has its own hint.
 func (c *child) fail(err error, remedy string) {
 	remedy = cmp.Or(store.Hint(err), remedy)
-	if c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = wire.ReaderFailed, err.Error(), remedy }) {
+	if c.update(func(s *wire.Reader) {
+		s.State = wire.ReaderFailed
+		s.Error = err.Error()
+		s.Hint = remedy
+	}) {
 		c.log.Error("the reader has failed", logkey.Err, err, "hint", remedy)
 	}
 }
