@@ -116,17 +116,21 @@ func (c *conversion) read(ctx context.Context, r io.Reader) error {
 	defer in.stop()
 	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
-	interrupt, graceOver := ctx.Done(), (<-chan time.Time)(nil)
+	interrupt := ctx.Done()
+	graceOver := (<-chan time.Time)(nil)
 	for !c.stopped() {
 		select {
 		case <-ticker.C:
 			c.report()
 		case <-interrupt:
-			c.summary.Interrupted, interrupt, graceOver = true, nil, time.After(c.Grace)
+			c.summary.Interrupted = true
+			interrupt = nil
+			graceOver = time.After(c.Grace)
 		case <-graceOver:
 			return nil
 		case next := <-in.items:
-			c.summary.Lines, c.summary.Bytes = next.lines, next.bytes
+			c.summary.Lines = next.lines
+			c.summary.Bytes = next.bytes
 			if next.warning != "" {
 				c.warn("%s", next.warning)
 			}
@@ -169,7 +173,8 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 	if !wanted {
 		return nil
 	}
-	if s.Blocks++; s.First == 0 || number < s.First {
+	s.Blocks++
+	if s.First == 0 || number < s.First {
 		s.First = number
 	}
 	s.Last = max(s.Last, number)
@@ -296,12 +301,15 @@ func (c *conversion) report() {
 
 func (c *conversion) summarize() Summary {
 	s := c.summary
-	if s.Final = min(s.Final, s.Last); s.Final < s.First {
+	s.Final = min(s.Final, s.Last)
+	if s.Final < s.First {
 		s.Final = 0
 	}
 	if c.files != nil {
 		status := c.files.archive.Status()
-		s.Uploaded, s.Waiting, s.StoreError = status.Uploaded, status.SpooledFiles, status.StoreError
+		s.Uploaded = status.Uploaded
+		s.Waiting = status.SpooledFiles
+		s.StoreError = status.StoreError
 	}
 	return s
 }

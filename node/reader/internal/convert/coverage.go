@@ -45,8 +45,10 @@ func (c *coverage) add(number uint32) (gap span, skipped bool) {
 	case c.all.last == 0:
 		c.all = span{number, number}
 	case number > c.all.last:
-		gap, c.all.last = span{c.all.last + 1, number - 1}, number
-		if skipped = gap.first <= gap.last; skipped {
+		gap = span{c.all.last + 1, number - 1}
+		c.all.last = number
+		skipped = gap.first <= gap.last
+		if skipped {
 			c.gaps = append(c.gaps, gap)
 		}
 	case number < c.all.first: // a replay, which will probably fill this gap

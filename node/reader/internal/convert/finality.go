@@ -24,7 +24,8 @@ func (f *finality) add(h block.Header) error {
 		return fmt.Errorf("two different blocks %d are irreversible: %s and %s", f.final.Number(), f.final, f.branch[i])
 	}
 	if i, ok := f.index(lib); ok {
-		if f.branch = f.branch[i:]; lib > f.final.Number() {
+		f.branch = f.branch[i:]
+		if lib > f.final.Number() {
 			f.final = f.branch[0]
 		}
 	}

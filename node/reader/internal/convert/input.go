@@ -59,7 +59,9 @@ func (in *input) decode(r io.Reader) item {
 		return item{err: fmt.Errorf("cannot read %s: %w", in.name, err)}
 	}
 	defer unpacked.Close()
-	lines, decoder, found := deepmind.NewScanner(unpacked), deepmind.NewDecoder(), false
+	lines := deepmind.NewScanner(unpacked)
+	decoder := deepmind.NewDecoder()
+	found := false
 	var torn tornLine
 	for {
 		line, err := lines.Next()
@@ -108,7 +110,8 @@ type tornLine struct {
 func (t *tornLine) strip(line []byte, number int64) []byte {
 	if isDeepMind(line) {
 		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {
-			line, *t = line[1+i:], tornLine{number: number}
+			line = line[1+i:]
+			*t = tornLine{number: number}
 		}
 	}
 	t.restarted = t.restarted || bytes.HasPrefix(line, []byte(linePrefix+"DEEP_MIND_VERSION "))
@@ -120,7 +123,8 @@ func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last it
 	number, open := decoder.Open()
 	if open && bytes.HasPrefix(rest, []byte("DMLOG ACCEPTED_BLOCK")) { // perhaps only the newline is missing
 		if b, err := decoder.Decode(rest); err == nil && b != nil {
-			last.lines, last.bytes = last.lines+1, last.bytes+int64(len(rest))
+			last.lines++
+			last.bytes += int64(len(rest))
 			in.send(item{block: b, lines: last.lines, bytes: last.bytes})
 			return last
 		}

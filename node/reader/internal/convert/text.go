@@ -28,8 +28,10 @@ func (t *textOutput) write(b *block.Block) (err error) {
 	if t.fire == nil {
 		return nil
 	}
-	if t.line = t.line[:0]; !t.initPrinted {
-		t.line, t.initPrinted = append(t.line, "FIRE INIT 3.0 "+block.Type+"\n"...), true
+	t.line = t.line[:0]
+	if !t.initPrinted {
+		t.line = append(t.line, "FIRE INIT 3.0 "+block.Type+"\n"...)
+		t.initPrinted = true
 	}
 	t.line = fmt.Appendf(t.line, "FIRE BLOCK %d %s %d %s %d %d ",
 		b.Number(), b.ID, b.Parent.Number(), b.Parent, b.LIB, b.Time.UnixNano())
