@@ -113,7 +113,8 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	if b.Parent, err = block.ParseID(string(m[field.Envelope_ParentId].bytes)); err != nil {
 		return nil, fmt.Errorf("parent: %w", err)
 	}
-	number, lib := m[field.Envelope_Number].varint, m[field.Envelope_LibNum].varint
+	number := m[field.Envelope_Number].varint
+	lib := m[field.Envelope_LibNum].varint
 	switch {
 	case number != uint64(b.Number()) || number != uint64(b.Parent.Number())+1:
 		return nil, fmt.Errorf("block %d has the id of block %d and the parent %d", number, b.Number(), b.Parent.Number())
