@@ -43,7 +43,10 @@ func (b *openBlock) reset() {
 		*b = openBlock{}
 		return
 	}
-	b.number, b.input, b.actions, b.inputActions = 0, 0, 0, 0
+	b.number = 0
+	b.input = 0
+	b.actions = 0
+	b.inputActions = 0
 	b.pending.reset()
 	b.limits.Reset()
 	b.implicit.reset()
@@ -93,9 +96,11 @@ func (d *Decoder) startBlock(w *wordReader) {
 	d.abis.undoFrom(number)
 	d.abis.startBlock()
 	if d.head != number-1 {
-		d.head, d.headID = number-1, block.ID{}
+		d.head = number - 1
+		d.headID = block.ID{}
 	}
-	d.open.number, d.genesis.recording = number, false
+	d.open.number = number
+	d.genesis.recording = false
 	if number == block.First {
 		w.check("genesis", d.genesis.replay(&d.open))
 	}
@@ -167,7 +172,8 @@ func (d *Decoder) accept(w *wordReader, header block.Header) *block.Block {
 	if len(payload) > maxBlockSize {
 		w.failf("block %d is larger than protobuf's limit of 2 GiB", b.number)
 	}
-	d.head, d.headID = b.number, header.ID
+	d.head = b.number
+	d.headID = header.ID
 	d.abis.pruneFinal(min(header.LIB, b.number))
 	if header.LIB >= block.First {
 		d.genesis = genesis{}
@@ -187,7 +193,8 @@ func (b *openBlock) assemble(header block.Header) []byte {
 	const framing, counts = 16, 24
 	perTrace := len(b.shared.Buf) + framing
 	size := len(b.scratch.Buf) + len(b.limits.Buf) + len(b.traces.Buf) + len(b.traceEnds)*perTrace + counts
-	from, previous := 0, 0
+	from := 0
+	previous := 0
 	for _, end := range b.traceEnds {
 		if end.onerror {
 			size += previous + perTrace

@@ -70,7 +70,10 @@ func (c *cache) startBlock() {
 	c.startRound()
 }
 
-func (c *cache) startRound() { c.round, c.roundWeight = c.round+1, 0 }
+func (c *cache) startRound() {
+	c.round++
+	c.roundWeight = 0
+}
 
 // get returns the parsed ABI, or nil if it is missing, broken, or over the block's budget.
 func (c *cache) get(k *abiVersion) *abi.ABI {
@@ -121,7 +124,9 @@ func (c *cache) drop(k *abiVersion) {
 	if k != nil && k.entry != nil {
 		c.recent.Remove(k.entry)
 		c.weight -= k.weight
-		k.parsed, k.entry, k.round = nil, nil, 0
+		k.parsed = nil
+		k.entry = nil
+		k.round = 0
 	}
 }
 
@@ -132,7 +137,8 @@ func (k *abiVersion) parse() *abi.ABI {
 		parse = abi.Parse
 	}
 	parsed, err := parse([]byte(raw))
-	k.weight, k.broken = len(raw), err != nil
+	k.weight = len(raw)
+	k.broken = err != nil
 	if !k.broken {
 		k.weight += parsed.Size()
 	}

@@ -21,7 +21,8 @@ type Catalog struct {
 
 // ReadCatalog reads the data that Save wrote to its abis writer.
 func ReadCatalog(r io.Reader) (*Catalog, error) {
-	c, in := new(Catalog), bufio.NewReader(r)
+	c := new(Catalog)
+	in := bufio.NewReader(r)
 	for buffer := make([]byte, maxABISize); ; {
 		size, err := binary.ReadUvarint(in)
 		switch {
@@ -53,7 +54,10 @@ func (c *Catalog) add(raw unique.Handle[string]) {
 	c.numbers[raw] = len(c.abis)
 }
 
-func (c *Catalog) startCount() { c.used, c.usedSize = map[int]bool{}, 0 }
+func (c *Catalog) startCount() {
+	c.used = map[int]bool{}
+	c.usedSize = 0
+}
 
 // use returns an ABI's number, and writes the ABI if it is new.
 func (c *Catalog) use(raw unique.Handle[string], out *bufio.Writer) int {

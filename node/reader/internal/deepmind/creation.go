@@ -63,7 +63,9 @@ type walkStep struct{ node, parent int }
 
 // write writes the tree as fields of a trace: depth first, with children in the order of their creation.
 func (t *creationTree) write(out *protobuf.Writer, creations []creation) error {
-	t.nodes, t.next, t.executed = creations, 0, 0
+	t.nodes = creations
+	t.next = 0
+	t.executed = 0
 	for t.next < len(t.nodes) {
 		root := t.next
 		if t.nodes[root].kind != createRoot || t.nodes[root].creator != t.executed {
@@ -81,11 +83,14 @@ func (t *creationTree) write(out *protobuf.Writer, creations []creation) error {
 // executeNext executes the action on top of the stack and all its notifications. The actions they create run next,
 // context-free ones first.
 func (t *creationTree) executeNext() {
-	top, first := len(t.waiting)-1, t.next
-	t.notified, t.waiting = append(t.notified[:0], t.waiting[top]), t.waiting[:top]
+	top := len(t.waiting) - 1
+	first := t.next
+	t.notified = append(t.notified[:0], t.waiting[top])
+	t.waiting = t.waiting[:top]
 	for i := 0; i < len(t.notified); i++ {
 		node := &t.nodes[t.notified[i]]
-		node.executionIndex, node.children.from = t.executed, t.next
+		node.executionIndex = t.executed
+		node.children.from = t.next
 		for ; t.next < len(t.nodes) && t.nodes[t.next].creator == t.executed; t.next++ {
 			if t.nodes[t.next].kind == createRoot {
 				break

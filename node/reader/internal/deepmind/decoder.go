@@ -64,7 +64,8 @@ func (d *Decoder) Open() (number uint32, open bool) { return d.open.number, d.op
 // dispatch handles a line whose first word has been read. Errors are left in w.
 func (d *Decoder) dispatch(kind []byte, w *wordReader, line []byte) (accepted *block.Block, known bool) {
 	if d.open.number != 0 {
-		if d.open.input += int64(len(line)); d.open.input > maxBlockSize {
+		d.open.input += int64(len(line))
+		if d.open.input > maxBlockSize {
 			w.failf("block %d has more than 2 GiB of lines", d.open.number)
 			return nil, true
 		}

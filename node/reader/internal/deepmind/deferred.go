@@ -42,7 +42,8 @@ var (
 
 func (o *transactionOps) reset() {
 	o.Reset()
-	o.list, o.nextToWrite = o.list[:0], 0
+	o.list = o.list[:0]
+	o.nextToWrite = 0
 }
 
 // add reads the transaction that ends the line, and records the operation whose fields begin at offset from.

@@ -37,7 +37,8 @@ type change struct {
 // last started, because its startup dump contains only the newest ABIs.
 func (h *history) apply(block uint32, data []byte) {
 	r := unpack.NewReader(data)
-	account, raw := r.Name(), r.Bytes()
+	account := r.Name()
+	raw := r.Bytes()
 	if r.Err() != nil {
 		return // nodeos cannot have stored it either
 	}
@@ -83,7 +84,8 @@ func (h *history) countUpTo(block uint32) int {
 // head are kept, unless there is a gap between that head and the last block seen.
 func (h *history) restart(d *dump, last uint32) {
 	if d.head > last || d.head < h.lastFinalChange {
-		h.changes, h.lastFinalChange = nil, 0
+		h.changes = nil
+		h.lastFinalChange = 0
 	}
 	h.undoTo(h.countUpTo(d.head))
 	h.cache.shrinkTo(0)

@@ -56,7 +56,8 @@ type abis struct {
 
 func (a *abis) startBlock() {
 	a.cache.startBlock()
-	a.credit, a.spent = blockJSON, 0
+	a.credit = blockJSON
+	a.spent = 0
 }
 
 // startTransaction returns a mark for undoing the transaction's changes with undoTo.

@@ -106,9 +106,11 @@ func (w *wordReader) actionIndex() uint64 { return uint64(w.uint32("action index
 // readLimit parses "kind INS|UPD json".
 func (b *openBlock) readLimit(w *wordReader) {
 	kind := w.next("kind of limit")
-	out, f := &b.pending.limits, protobuf.Field(field.TransactionTrace_RlimitOps)
+	out := &b.pending.limits
+	f := protobuf.Field(field.TransactionTrace_RlimitOps)
 	if string(kind) == "CONFIG" || string(kind) == "STATE" {
-		out, f = &b.limits, field.Block_RlimitOps
+		out = &b.limits
+		f = field.Block_RlimitOps
 	}
 	op := w.opType()
 	if op == opRemove {

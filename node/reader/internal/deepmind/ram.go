@@ -50,7 +50,8 @@ func (o *ramOps) read(w *wordReader) {
 	start := o.Begin(field.TransactionTrace_RamOps)
 	o.Uint(field.RAMOp_ActionIndex, w.actionIndex())
 	o.Bytes(field.RAMOp_UniqueKey, w.text("key"))
-	namespace, action := w.enum("namespace", ramNamespaces), w.enum("action", ramActions)
+	namespace := w.enum("namespace", ramNamespaces)
+	action := w.enum("action", ramActions)
 	o.Int(field.RAMOp_Namespace, namespace)
 	o.Int(field.RAMOp_Action, action)
 	o.Int(field.RAMOp_Operation, w.enum("tag", ramOperations))
@@ -65,12 +66,14 @@ func (o *ramOps) read(w *wordReader) {
 
 func (o *ramOps) reset() {
 	o.Reset()
-	o.removals, o.undone = o.removals[:0], 0
+	o.removals = o.removals[:0]
+	o.undone = 0
 }
 
 // markFailure drops the operations read so far, except the first of o.removals.
 func (o *ramOps) markFailure() {
-	o.removals, o.undone = o.removals[:min(1, len(o.removals))], len(o.Buf)
+	o.removals = o.removals[:min(1, len(o.removals))]
+	o.undone = len(o.Buf)
 }
 
 type ramSelection uint8

@@ -62,7 +62,8 @@ func (d *Decoder) readVersion(w *wordReader) {
 		return
 	}
 	d.discardBlock()
-	d.sawVersion, d.dump = true, nil
+	d.sawVersion = true
+	d.dump = nil
 }
 
 func supported(version string) bool {
@@ -93,7 +94,9 @@ func (d *Decoder) readDump(w *wordReader) {
 		d.dump.contracts.set(account, newContract(raw))
 	case string(step) == "END":
 		d.abis.restart(d.dump, d.head)
-		d.head, d.headID, d.dump = d.dump.head, block.ID{}, nil
+		d.head = d.dump.head
+		d.headID = block.ID{}
+		d.dump = nil
 	default:
 		w.unknown("step", step)
 	}

@@ -113,7 +113,8 @@ func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 		return nil, errors.New("the decoder's saved state has an unknown format: a newer Roundtable may have written it")
 	}
 	const minEntrySize = 9
-	s, d := stateReader{Reader: unpack.NewReader(fields), abis: slices.Clip(catalog.abis), inline: inline}, NewDecoder()
+	s := stateReader{Reader: unpack.NewReader(fields), abis: slices.Clip(catalog.abis), inline: inline}
+	d := NewDecoder()
 	d.sawVersion, d.head = s.Bool(), s.Varuint()
 	copy(d.headID[:], s.Digest())
 	d.genesis = genesis{recording: s.Bool(), lines: bytes.Clone(s.Bytes())}
@@ -137,7 +138,8 @@ type stateReader struct {
 }
 
 func (s *stateReader) contract() *abiVersion {
-	number, known := uint64(s.Varuint()), uint64(len(s.abis))
+	number := uint64(s.Varuint())
+	known := uint64(len(s.abis))
 	switch {
 	case number == 0:
 		return nil

@@ -65,7 +65,8 @@ func (t *trace) read(r *unpack.Reader, failed *trace) {
 	t.id = r.Digest()
 	skipBlock(r) // the accepted block supplies these fields
 	t.receipt = unpack.ReceiptHeader{}
-	if t.hasReceipt = r.Bool(); t.hasReceipt {
+	t.hasReceipt = r.Bool()
+	if t.hasReceipt {
 		t.receipt = r.ReceiptHeader()
 	}
 	r.Take(elapsedSize)
@@ -78,7 +79,8 @@ func (t *trace) read(r *unpack.Reader, failed *trace) {
 	if r.Bool() {
 		r.Take(pairSize) // the payer's RAM delta, which the RAM operations also contain
 	}
-	switch t.onerror = r.Bool(); {
+	t.onerror = r.Bool()
+	switch {
 	case t.onerror && failed == nil:
 		r.Fail(errNestedFailure)
 	case t.onerror:
@@ -111,7 +113,8 @@ func readPairs(r *unpack.Reader) []byte { return r.Take(r.Count(pairSize) * pair
 func (a *actionTrace) read(r *unpack.Reader) {
 	a.ordinal, a.creator, a.closestUnnotified = r.Varuint(), r.Varuint(), r.Varuint()
 	a.receipt = actionReceipt{}
-	if a.hasReceipt = r.Bool(); a.hasReceipt {
+	a.hasReceipt = r.Bool()
+	if a.hasReceipt {
 		a.receipt = actionReceipt{
 			receiver: r.Name(), digest: r.Digest(), globalSequence: r.Uint64(), receiverSequence: r.Uint64(),
 			authSequences: readPairs(r), codeSequence: r.Varuint(), abiSequence: r.Varuint(),
@@ -151,5 +154,5 @@ func (a *actionTrace) sequence() uint64 {
 func (t *trace) committed() bool {
 	status := t.receipt.Status
 	return t.exception == nil && (status == antelope.TransactionStatus_TRANSACTIONSTATUS_EXECUTED ||
-		status == antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL && t.onerror)
+		(status == antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL && t.onerror))
 }

@@ -12,14 +12,17 @@ import (
 
 // applyTransaction reads a trace and adds it to the block, with the operations that came before it.
 func (d *Decoder) applyTransaction(w *wordReader) {
-	b, t := &d.open, &d.open.trace
+	b := &d.open
+	t := &d.open.trace
 	d.expectOpen(w)
 	r := unpack.NewReader(b.unhexLast(w, "trace"))
 	t.read(&r, &b.failed)
-	if w.check("trace", r.Finish()); !w.end() {
+	w.check("trace", r.Finish())
+	if !w.end() {
 		return
 	}
-	ops, out := &b.pending, &b.traces
+	ops := &b.pending
+	out := &b.traces
 	ram := ramRemovals | ramOthers
 	if t.onerror {
 		d.addFailed()
@@ -51,9 +54,11 @@ func (d *Decoder) applyTransaction(w *wordReader) {
 // addFailed adds a separate trace for the failed deferred transaction embedded in an onerror handler's trace. Its only
 // operations are the RAM operations that dequeue it.
 func (d *Decoder) addFailed() {
-	b, t := &d.open, &d.open.failed
+	b := &d.open
+	t := &d.open.failed
 	if !t.hasReceipt {
-		t.hasReceipt, t.receipt.Status = true, antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL
+		t.hasReceipt = true
+		t.receipt.Status = antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL
 	}
 	mark := d.abis.startTransaction()
 	d.writeTrace(t, &transactionOps{})
@@ -65,7 +70,8 @@ func (d *Decoder) addFailed() {
 // writeTrace writes the fields of a trace. It applies each ABI change at the action that made it, so that actions and
 // deferred transactions get the ABIs in effect at that point.
 func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
-	b, out := &d.open, &d.open.traces
+	b := &d.open
+	out := &d.open.traces
 	out.Hex(field.TransactionTrace_Id, t.id)
 	if t.hasReceipt {
 		t.receipt.Write(out, field.TransactionTrace_Receipt)
@@ -86,7 +92,8 @@ func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
 		}
 		a.write(out, uint32(i), b.shared.Buf, &d.abis)
 		deferred.write(&b.scratch, uint32(i), d.abis.actionJSON)
-		if b.actions++; a.creator == 0 {
+		b.actions++
+		if a.creator == 0 {
 			b.inputActions++
 		}
 	}

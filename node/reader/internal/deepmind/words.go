@@ -60,7 +60,8 @@ func (w *wordReader) last(what string) []byte {
 		w.failf("the line ends before the %s", what)
 	}
 	word := w.rest
-	w.rest, w.ended = nil, true
+	w.rest = nil
+	w.ended = true
 	return word
 }
 
