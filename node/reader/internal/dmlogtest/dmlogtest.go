@@ -97,7 +97,8 @@ func (c *Chain) Blocks(first, last uint32) []byte {
 // trace returns a single-action transaction trace.
 func (c *Chain) trace(number uint32, sequence uint64) []byte {
 	data := binary.LittleEndian.AppendUint64(nil, sequence)
-	digest, id := sha256.Sum256(data), c.ID(number)
+	digest := sha256.Sum256(data)
+	id := c.ID(number)
 	place := pack(func(p *tx.Packer) {
 		p.Raw(digest[:])
 		p.Uint32(number)
