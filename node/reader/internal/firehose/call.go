@@ -45,7 +45,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// Accept only protobuf: connect also supports JSON, but would have to decode every block for it.
 	if kind := r.Header.Get("Content-Type"); r.ProtoMajor != 2 ||
-		kind != "application/grpc" && kind != "application/grpc+proto" {
+		(kind != "application/grpc" && kind != "application/grpc+proto") {
 		http.Error(w, "This port speaks gRPC with protobuf over HTTP/2. Try: grpcurl HOST:PORT list",
 			http.StatusUnsupportedMediaType)
 		return
@@ -100,7 +100,8 @@ func credentials(r *http.Request) Credentials {
 // admit registers a call, or returns why it is refused.
 func (s *Server) admit(c *call, path string) error {
 	var known bool
-	if c.route, known = s.routes[path]; !known {
+	c.route, known = s.routes[path]
+	if !known {
 		return errorf(connect.CodeUnimplemented, "no method %.100q: reflection lists the services", path)
 	}
 	s.reauthMu.RLock() // so that a call is either checked after a revocation or seen by Reauthorize
@@ -177,7 +178,8 @@ func (c *call) Write(p []byte) (int, error) {
 		c.stallTimer.Reset(c.server.limits.SendTimeout)
 		n, err := c.ResponseWriter.Write(chunk)
 		c.server.bytes.Add(uint64(n))
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, connect.NewError(connect.CodeCanceled, err)
 		}
 	}

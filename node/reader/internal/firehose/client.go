@@ -137,14 +137,15 @@ func (c *Client) Final(ctx context.Context, from, to uint32) iter.Seq2[*block.Bl
 		silence := time.AfterFunc(c.cfg.Timeout, func() { cancel(fmt.Errorf("not sent within %s", c.cfg.Timeout)) })
 		defer silence.Stop()
 		var parent block.ID
-		next, failure := from, errors.New("the stream ended early")
+		next := from
+		failure := errors.New("the stream ended early")
 		for e, err := range c.Stream(ctx, Request{Start: int64(from), Stop: uint64(to), FinalOnly: true}) {
 			silence.Stop()
 			switch {
 			case err != nil:
 			case next == from && e.Number() > from:
 				err = fmt.Errorf("%w: that reader begins at %d", block.ErrNotFound, e.Number())
-			case e.Step != Final || e.Number() != next || next != from && e.Parent != parent:
+			case e.Step != Final || e.Number() != next || (next != from && e.Parent != parent):
 				err = fmt.Errorf("received %s, which is not the next final block", e.ID)
 			}
 			if err != nil {
@@ -154,7 +155,8 @@ func (c *Client) Final(ctx context.Context, from, to uint32) iter.Seq2[*block.Bl
 			if !yield(e.Block, nil) || next == to {
 				return
 			}
-			next, parent = next+1, e.ID
+			next++
+			parent = e.ID
 			silence.Reset(c.cfg.Timeout)
 		}
 		yield(nil, fmt.Errorf("block %d from %s: %w", next, c.cfg.Address, failure))

@@ -89,10 +89,13 @@ var (
 
 // cursorAfter returns the cursor to send with b. p must already reflect the step.
 func (p position) cursorAfter(step Step, b block.Header) string {
-	code, head, suffix := stepNew, b.ID, ""
+	code := stepNew
+	head := b.ID
+	suffix := ""
 	switch {
 	case step == Undo:
-		code, head = stepUndo, b.Parent
+		code = stepUndo
+		head = b.Parent
 	case b.ID == p.final:
 		code |= stepIrreversible
 	}
@@ -137,11 +140,17 @@ func parseFirehoseCursor(text string) (c cursor, err error) {
 	var own, head, final []string
 	switch form := parts[0]; {
 	case form == "c1" && len(parts) == 6:
-		own, head, final = parts[2:4], parts[2:4], parts[4:]
+		own = parts[2:4]
+		head = parts[2:4]
+		final = parts[4:]
 	case form == "c2" && len(parts) == 6:
-		own, head, final = parts[2:4], parts[4:], parts[2:4]
+		own = parts[2:4]
+		head = parts[4:]
+		final = parts[2:4]
 	case form == "c3" && len(parts) == 8:
-		own, head, final = parts[2:4], parts[4:6], parts[6:]
+		own = parts[2:4]
+		head = parts[4:6]
+		final = parts[6:]
 	default:
 		return c, errBadCursor()
 	}
@@ -154,9 +163,11 @@ func parseFirehoseCursor(text string) (c cursor, err error) {
 	headText, startText, hasStart := strings.Cut(head[1], ".")
 	headID := parse(head[0], headText)
 	c.block, c.final = parse(own[0], own[1]), parse(final[0], final[1])
-	if c.tip = c.block; hasStart {
+	c.tip = c.block
+	if hasStart {
 		start, err := strconv.ParseUint(startText, 10, 32)
-		c.start, valid = uint32(start), valid && err == nil
+		c.start = uint32(start)
+		valid = valid && err == nil
 	}
 	switch step, _ := strconv.Atoi(parts[1]); {
 	case step == stepUndo && headID.Number()+1 == c.block.Number():

@@ -93,7 +93,8 @@ func (s *Server) info(ctx context.Context, _ *pbfirehose.InfoRequest) (*pbfireho
 			return nil, err
 		}
 		id := b.ID // a copy, so that the payload can be freed
-		if first = &id; span.First <= span.Final.Number() {
+		first = &id
+		if span.First <= span.Final.Number() {
 			s.firstID.Store(first)
 		}
 	}

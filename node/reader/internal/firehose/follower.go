@@ -118,7 +118,8 @@ func (f *follower) step(ctx context.Context, span block.Span) error {
 			return err
 		}
 	}
-	next, last := f.at.next(), span.Head.Number()
+	next := f.at.next()
+	last := span.Head.Number()
 	if f.finalOnly {
 		last = span.Final.Number()
 	}

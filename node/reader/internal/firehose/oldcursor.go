@@ -25,7 +25,8 @@ func parseOldCursor(text string) (cursor, error) {
 	if err != nil || len(raw) <= crc32.Size {
 		return cursor{}, errBadCursor()
 	}
-	body, sum := raw[:len(raw)-crc32.Size], raw[len(raw)-crc32.Size:]
+	body := raw[:len(raw)-crc32.Size]
+	sum := raw[len(raw)-crc32.Size:]
 	switch {
 	case crc32.ChecksumIEEE(body) != binary.BigEndian.Uint32(sum):
 		return cursor{}, errBadCursor()

@@ -52,7 +52,8 @@ func (s *Server) newRoutes() map[string]route {
 	// Separate quotas keep long-running and unauthenticated calls from crowding out the others.
 	calls := func() *quota { return &quota{limit: max(minCalls, s.limits.Streams)} }
 	_, health := grpchealth.NewHandler(healthChecker{s}, options)
-	reflector, reflections := grpcreflect.NewStaticReflector(services...), calls()
+	reflector := grpcreflect.NewStaticReflector(services...)
+	reflections := calls()
 	v1Path, v1 := grpcreflect.NewHandlerV1(reflector, options)
 	alphaPath, alpha := grpcreflect.NewHandlerV1Alpha(reflector, options)
 	return map[string]route{

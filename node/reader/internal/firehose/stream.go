@@ -22,7 +22,8 @@ func (s *Server) stream(
 		f.stop = uint32(min(req.StopBlockNum, noStop))
 	}
 	var err error
-	if f.unverified = req.Cursor != ""; f.unverified {
+	f.unverified = req.Cursor != ""
+	if f.unverified {
 		err = f.resume(req.Cursor)
 	} else {
 		f.at, err = s.startAt(ctx, req.StartBlockNum, f.stop)
@@ -52,7 +53,9 @@ func (f *follower) resume(text string) error {
 		return errorf(connect.CodeInvalidArgument,
 			"the cursor is at block %d, after the stop block %d: raise stop_block_num, or set it to 0", at, f.stop)
 	}
-	f.at, f.undone, f.finalTime = c.position, c.undone, c.finalTime
+	f.at = c.position
+	f.undone = c.undone
+	f.finalTime = c.finalTime
 	return nil
 }
 

@@ -21,7 +21,8 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 	if !f.unverified {
 		return nil
 	}
-	theirs, ours := f.at.final.Number(), span.Final.Number()
+	theirs := f.at.final.Number()
+	ours := span.Final.Number()
 	if theirs < span.First { // nothing to compare with; the next block's parent is checked instead
 		f.unverified = span.Pending(theirs)
 		return nil
@@ -153,10 +154,12 @@ func (f *follower) findForkedOut(ctx context.Context, span block.Span, id block.
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	}
-	code, where := connect.CodeNotFound, "no reader here has it"
+	code := connect.CodeNotFound
+	where := "no reader here has it"
 	if !errors.Is(err, block.ErrNotFound) {
 		f.log.Debug("cannot search for a block to undo", logkey.Err, err)
-		code, where = connect.CodeUnavailable, "the store or a reader that may have it is not responding"
+		code = connect.CodeUnavailable
+		where = "the store or a reader that may have it is not responding"
 	}
 	err = errorf(code, "block %d (%s) must be undone, but %s: resume on the reader that sent it, or %s",
 		id.Number(), id, where, f.restartHint())
