@@ -63,7 +63,8 @@ func (a *abiFile) read() error {
 // save makes the decoder's new ABIs durable, and returns the rest of its state.
 func (a *abiFile) save(decoder *deepmind.Decoder) ([]byte, error) {
 	if a.catalog.Wasteful() {
-		a.abiExtent, a.catalog = abiExtent{Second: !a.Second}, new(deepmind.Catalog)
+		a.abiExtent = abiExtent{Second: !a.Second}
+		a.catalog = new(deepmind.Catalog)
 	}
 	file, err := os.OpenFile(a.path(a.Second), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {

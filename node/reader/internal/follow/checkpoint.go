@@ -62,7 +62,7 @@ func (h header) checksum() uint32 {
 func readHeader(r io.Reader) (header, error) {
 	var h header
 	err := binary.Read(r, binary.BigEndian, &h)
-	if err != nil || h.Magic != checkpointMagic && h.Magic != stateMagic || h.Sum != h.checksum() {
+	if err != nil || (h.Magic != checkpointMagic && h.Magic != stateMagic) || h.Sum != h.checksum() {
 		return header{}, errDamaged
 	}
 	return h, nil
@@ -104,7 +104,8 @@ func (f Folder) readRecord(name string) (record, error) {
 		return record{}, err
 	}
 	r, err := parseRecord(data)
-	if r.path = f.path(name); err != nil {
+	r.path = f.path(name)
+	if err != nil {
 		return record{}, badCheckpoint(r.path, err)
 	}
 	return r, nil

@@ -45,7 +45,8 @@ func badLine(path string, at position, cause error) *Failure {
 		failure.Hint = tooLargeHint
 	}
 	if errors.Is(cause, deepmind.ErrNoMemory) {
-		failure.Hint, failure.file = "give the reader more memory: it keeps the lines and tries again", ""
+		failure.Hint = "give the reader more memory: it keeps the lines and tries again"
+		failure.file = ""
 	}
 	return failure
 }
@@ -67,7 +68,8 @@ func rejectedBlock(path string, at position, number uint32, cause error) *Failur
 		At: at,
 	}
 	if errors.Is(cause, block.ErrTooLarge) {
-		failure.Hint, failure.file = tooLargeHint, path
+		failure.Hint = tooLargeHint
+		failure.file = path
 	}
 	return failure
 }

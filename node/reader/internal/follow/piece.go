@@ -60,9 +60,11 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	if i := bytes.IndexByte(p[:n], 0); i >= 0 {
-		n, r.foundZero = i, true
+		n = i
+		r.foundZero = true
 	}
-	if r.offset += int64(n); n == 0 {
+	r.offset += int64(n)
+	if n == 0 {
 		return 0, io.EOF
 	}
 	return n, nil

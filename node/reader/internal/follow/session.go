@@ -83,8 +83,10 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 	case err != nil:
 		return err
 	case pieceStart == withStartupLines:
-		if s.torn = false; s.decoder == nil {
-			s.decoder, s.midBlock = deepmind.NewDecoder(), true
+		s.torn = false
+		if s.decoder == nil {
+			s.decoder = deepmind.NewDecoder()
+			s.midBlock = true
 		}
 	case pieceStart == withoutStartupLines:
 		return s.skipPiece("lines before it are lost, and it does not begin with nodeos' startup lines")
@@ -100,7 +102,10 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 func (s *session) skipPiece(reason string) error {
 	s.cfg.Log.Warn("skipping deep-mind output until nodeos starts again",
 		"file", s.cfg.Folder.piece(s.at.Piece), "line", s.at.Line+1, logkey.Reason, reason)
-	s.at, s.decoder, s.torn, s.midBlock = position{Piece: s.at.Piece + 1}, nil, false, false
+	s.at = position{Piece: s.at.Piece + 1}
+	s.decoder = nil
+	s.torn = false
+	s.midBlock = false
 	return s.checkpoint()
 }
 
@@ -114,7 +119,8 @@ func (s *session) readPiece(ctx context.Context) error {
 		return err
 	}
 	defer piece.file.Close()
-	start, lines := s.at, deepmind.NewScanner(piece)
+	start := s.at
+	lines := deepmind.NewScanner(piece)
 	for complete := false; ; {
 		line, err := lines.Next()
 		switch {
@@ -155,7 +161,9 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	size := end.Offset - s.at.Offset
 	s.lines.Add(1)
 	s.bytes.Add(uint64(size))
-	s.at, s.unsaved, s.midBlock = end, s.unsaved+size, b == nil
+	s.at = end
+	s.unsaved += size
+	s.midBlock = b == nil
 	if b == nil {
 		return nil
 	}
@@ -176,7 +184,8 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 // idle waits for more input once all of it has been read.
 func (s *session) idle(ctx context.Context) (err error) {
 	if s.idleAt != s.at || s.idleFrom.IsZero() {
-		s.idleAt, s.idleFrom = s.at, time.Now()
+		s.idleAt = s.at
+		s.idleFrom = time.Now()
 		s.reached.Store(new(s.at))
 	}
 	if s.failure.Load() != nil {
@@ -211,7 +220,8 @@ func (s *session) checkpoint() error {
 	if err := s.cfg.Folder.save(s.at, s.decoder, s.abis); err != nil {
 		return err
 	}
-	s.saved, s.unsaved = s.at, 0
+	s.saved = s.at
+	s.unsaved = 0
 	err := s.cfg.Folder.deleteBefore(s.at.Piece)
 	// During a replay, nodeos does not reopen its log on SIGHUP, so one piece can grow without limit.
 	if s.at.Offset >= s.cfg.CheckpointBytes {

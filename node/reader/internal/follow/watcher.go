@@ -40,7 +40,9 @@ func (w *watcher) wait(ctx context.Context) error {
 	var overflows <-chan error
 	poll := fastPollInterval
 	if w.inotify != nil {
-		events, overflows, poll = w.inotify.Events, w.inotify.Errors, slowPollInterval
+		events = w.inotify.Events
+		overflows = w.inotify.Errors
+		poll = slowPollInterval
 	}
 	select {
 	case <-events:
