@@ -81,7 +81,8 @@ func (w *Writer) TextElement(f Field, v []byte) {
 	start := w.Begin(f)
 	for len(v) > 0 {
 		r, size := utf8.DecodeRune(v)
-		w.Buf, v = utf8.AppendRune(w.Buf, r), v[size:]
+		w.Buf = utf8.AppendRune(w.Buf, r)
+		v = v[size:]
 	}
 	w.End(start)
 }
