@@ -98,7 +98,8 @@ func normalize(b *antelope.Block) {
 		}
 		switch m := value.Interface().(type) {
 		case *antelope.Block:
-			m.Validated, m.ActionMrootSavanna = false, nil
+			m.Validated = false
+			m.ActionMrootSavanna = nil
 		case *antelope.BlockHeader:
 			m.DecodedHeaderExtensions = nil
 		case *antelope.TransactionTrace:
@@ -110,7 +111,9 @@ func normalize(b *antelope.Block) {
 		case *antelope.DBOp:
 			m.OldDataJson, m.NewDataJson = canonical(m.OldDataJson), canonical(m.NewDataJson)
 		case *antelope.Exception_LogContext:
-			m.Hostname, m.ThreadName, m.Timestamp = "", "", nil
+			m.Hostname = ""
+			m.ThreadName = ""
+			m.Timestamp = nil
 		}
 		return nil
 	})

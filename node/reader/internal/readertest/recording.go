@@ -99,7 +99,8 @@ func Decode(t testing.TB, recording []byte) []*block.Block {
 
 // Each calls accept with each block of a recording, up to the end or the first error.
 func Each(recording io.Reader, accept func(*block.Block)) error {
-	lines, decoder := deepmind.NewScanner(recording), deepmind.NewDecoder()
+	lines := deepmind.NewScanner(recording)
+	decoder := deepmind.NewDecoder()
 	for {
 		line, err := lines.Next()
 		if errors.Is(err, io.EOF) {
