@@ -19,7 +19,8 @@ func AppendUnhex(dst, text []byte) ([]byte, error) {
 			break
 		}
 		binary.LittleEndian.PutUint64(out, uint64(low)|uint64(high)<<32)
-		text, out = text[16:], out[8:]
+		text = text[16:]
+		out = out[8:]
 	}
 	if _, err := hex.Decode(out, text); err != nil {
 		return dst[:start], err

@@ -35,7 +35,7 @@ func (s *scanner) expected(what string) {
 func (s *scanner) peek() byte {
 	for len(s.text) > 0 {
 		c := s.text[0]
-		if c > ' ' || c != ' ' && c != '\t' && c != '\r' && c != '\n' {
+		if c > ' ' || (c != ' ' && c != '\t' && c != '\r' && c != '\n') {
 			return c
 		}
 		s.text = s.text[1:]
@@ -78,7 +78,8 @@ func (s *scanner) more(count int, end byte) bool {
 }
 
 func (s *scanner) finish() error {
-	if s.peek(); len(s.text) > 0 {
+	s.peek()
+	if len(s.text) > 0 {
 		s.expected("the end")
 	}
 	return s.err
@@ -115,7 +116,8 @@ func (s *scanner) unescape(quoted []byte) []byte {
 }
 
 func (s *scanner) bool() bool {
-	if s.peek(); s.acceptText("true") {
+	s.peek()
+	if s.acceptText("true") {
 		return true
 	}
 	if !s.acceptText("false") {
@@ -140,7 +142,8 @@ func (s *scanner) int() int64 {
 
 func (s *scanner) digits(limit uint64, quoted bool) uint64 {
 	var v uint64
-	n, overflow := 0, false
+	n := 0
+	overflow := false
 	for ; n < len(s.text) && s.text[n]-'0' <= 9; n++ {
 		next := v*10 + uint64(s.text[n]-'0')
 		overflow = overflow || v > math.MaxUint64/10 || next < v*10

@@ -37,7 +37,8 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 		r.Fail(errors.New("it contains no block"))
 	}
 	header := signedBlock(w, &r)
-	header.ID, header.LIB = id, lib
+	header.ID = id
+	header.LIB = lib
 
 	// Leap 5's block state ends here. Leap 3 and 4 add "validated", and Spring adds that and an optional digest.
 	if r.Len() > 0 {

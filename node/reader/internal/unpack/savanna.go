@@ -21,7 +21,8 @@ func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
 	writeIdentity(w, s.ID)
 	signed := NewReader(s.Block)
 	header := signedBlock(w, &signed)
-	header.ID, header.LIB = s.ID, s.LIB
+	header.ID = s.ID
+	header.LIB = s.LIB
 	w.Uint(field.Block_FinalityLib, uint64(s.LIB))
 
 	finality := NewReader(s.FinalityData)
