@@ -105,7 +105,7 @@ func (n *Node) file(name string) string {
 // dialable replaces the wildcard host of a listen address with loopback.
 func dialable(address string) string {
 	host, port, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {
+	if ip := net.ParseIP(host); err != nil || (host != "" && (ip == nil || !ip.IsUnspecified())) {
 		return address
 	}
 	return net.JoinHostPort("127.0.0.1", port)

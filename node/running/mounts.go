@@ -22,7 +22,7 @@ func (p Proc) mounts(pid int) mapping {
 		outer := ""
 		for _, h := range host {
 			rest, inside := within(m.Root, h.Root)
-			if h.Device != m.Device || !inside || m.Type == "overlay" && h.Point != "/" { // a container's own layer
+			if h.Device != m.Device || !inside || (m.Type == "overlay" && h.Point != "/") { // a container's own layer
 				continue
 			}
 			outer = filepath.Join(h.Point, rest)
@@ -59,10 +59,12 @@ func (m mapping) onHost(path string) string {
 	if m == nil {
 		return path
 	}
-	longest, found := -1, ""
+	longest := -1
+	found := ""
 	for _, one := range m {
 		if rest, inside := within(path, one.inner); inside && len(one.inner) >= longest {
-			longest, found = len(one.inner), ""
+			longest = len(one.inner)
+			found = ""
 			if one.outer != "" {
 				found = filepath.Join(one.outer, rest)
 			}

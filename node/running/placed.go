@@ -38,7 +38,7 @@ func (p Proc) cgroupPath(file string) (path string) {
 	b, _ := os.ReadFile(file)
 	for line := range strings.Lines(string(b)) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(f) == 3 && (f[1] == "name=systemd" || f[0] == "0" && path == "") {
+		if len(f) == 3 && (f[1] == "name=systemd" || (f[0] == "0" && path == "")) {
 			path = f[2]
 		}
 	}

@@ -88,7 +88,7 @@ func (p Proc) hasNodeosName(pid int) bool {
 	}
 	names := []string{filepath.Base(args[0]), filepath.Base(strings.TrimSuffix(p.link(pid, "exe"), deletedSuffix))}
 	return slices.ContainsFunc(names, func(name string) bool {
-		return nodeosNameRE.MatchString(name) || strings.Contains(name, "nodeos") && hasDirArg(args[1:])
+		return nodeosNameRE.MatchString(name) || (strings.Contains(name, "nodeos") && hasDirArg(args[1:]))
 	})
 }
 
@@ -100,7 +100,7 @@ func hasDirArg(args []string) bool {
 // isNode reports whether a process is a nodeos: by its name, or by its arguments and the files that it writes.
 func (p Proc) isNode(pid int) bool {
 	args := p.args(pid)
-	found := p.hasNodeosName(pid) || len(args) > 0 && hasDirArg(args[1:]) && len(p.chainFiles(pid)) > 0
+	found := p.hasNodeosName(pid) || (len(args) > 0 && hasDirArg(args[1:]) && len(p.chainFiles(pid)) > 0)
 	return found && p.forkOrigin(pid) == pid && !p.isCompiler(pid)
 }
 

@@ -49,7 +49,8 @@ func (p Proc) Tuning(pid int) Tuning {
 		t.IOPriority = ioPriority(pid)
 	}
 	status, _ := p.fs().Fields(pid, "status")
-	t.CPUs, t.Umask = status["Cpus_allowed_list"], status["Umask"]
+	t.CPUs = status["Cpus_allowed_list"]
+	t.Umask = status["Umask"]
 	t.OtherCPUs = p.fs().ThreadCPUs(pid)
 	t.Capabilities, _ = strconv.ParseUint(status["CapEff"], 16, 64)
 	for group := range strings.FieldsSeq(status["Groups"]) {

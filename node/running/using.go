@@ -37,7 +37,7 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 	unknown := func(pid int) Node { return Node{PID: pid, DataDir: dataDir, Managed: p.isManaged(pid, dataDir)} }
 	for _, pid := range pids {
 		files := p.chainFiles(pid)
-		if len(files) == 0 && !p.hasNodeosName(pid) || p.isCompiler(pid) {
+		if (len(files) == 0 && !p.hasNodeosName(pid)) || p.isCompiler(pid) {
 			continue
 		}
 		n, err := p.At(pid)
@@ -103,5 +103,5 @@ func sameFolder(a, b string) bool {
 	}
 	first, err := os.Stat(a)
 	second, err2 := os.Stat(b)
-	return filepath.Clean(a) == filepath.Clean(b) || err == nil && err2 == nil && os.SameFile(first, second)
+	return filepath.Clean(a) == filepath.Clean(b) || (err == nil && err2 == nil && os.SameFile(first, second))
 }
