@@ -90,7 +90,8 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 		case tar.TypeSymlink:
 			e.link = h.Linkname
 		case tar.TypeLink:
-			e.link, e.hard = h.Linkname, true
+			e.link = h.Linkname
+			e.hard = true
 		default:
 			return problem(ErrUnsafe, unsafeHint, "%.200q in the archive is neither a file, a folder nor a link", h.Name)
 		}
@@ -146,7 +147,8 @@ type limitedReaderAt struct {
 
 // ReadAt implements io.ReaderAt.
 func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
-	if m.left -= int64(len(p)); m.left < 0 {
+	m.left -= int64(len(p))
+	if m.left < 0 {
 		return 0, refuse("the index of the .zip is larger than %d MiB", maxZipIndex>>20)
 	}
 	return m.ReaderAt.ReadAt(p, at)

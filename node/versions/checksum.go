@@ -29,7 +29,8 @@ func parseSum(s string) (string, error) {
 // ("SHA256 (name) = HEX") or a single HEX. It returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
 	var found []string
-	lines, bareSum := 0, ""
+	lines := 0
+	bareSum := ""
 	scan := bufio.NewScanner(strings.NewReader(text))
 	for scan.Scan() {
 		line := strings.TrimSpace(scan.Text())
@@ -39,13 +40,16 @@ func findSum(text, name string) string {
 		lines++
 		var sum, fileName string
 		if m := bsdRE.FindStringSubmatch(line); m != nil {
-			sum, fileName = m[2], m[1]
+			sum = m[2]
+			fileName = m[1]
 		} else if m := lineRE.FindStringSubmatch(line); m != nil {
-			sum, fileName = m[1], m[2]
+			sum = m[1]
+			fileName = m[2]
 		} else {
 			continue
 		}
-		if sum = strings.ToLower(sum); fileName == "" {
+		sum = strings.ToLower(sum)
+		if fileName == "" {
 			bareSum = sum
 		} else if path.Base(fileName) == name {
 			found = append(found, sum)

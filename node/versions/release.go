@@ -27,7 +27,8 @@ type releaseAsset struct {
 func (r releaseAsset) asset() Asset {
 	a := Asset{Name: r.Name, Size: r.Size, How: HowRelease, url: r.url, raw: r.raw}
 	if sum, err := parseSum(r.Digest); err == nil && sum != "" {
-		a.SHA256, a.By = sum, "release"
+		a.SHA256 = sum
+		a.By = "release"
 	}
 	return a
 }
@@ -58,7 +59,8 @@ func (h *Home) release(
 	for _, a := range r.Assets {
 		link := a.Browser
 		if c.Token != "" && strings.HasPrefix(a.URL, download.Origin(p.url)+"/") {
-			link, a.raw = a.URL, true
+			link = a.URL
+			a.raw = true
 		}
 		if a.url, err = url.Parse(link); err == nil && (a.url.Scheme == "https" || a.url.Scheme == "http") && a.Name != "" {
 			usable = append(usable, a)

@@ -209,7 +209,8 @@ func load(dir, tag string) (Version, error) {
 // resolvePath returns the absolute path of a file named in run.toml. The file must exist, be inside the folder unless
 // its path is absolute, and be executable if required.
 func resolvePath(root *os.Root, name, key, path string, executable bool) (string, error) {
-	full, stat := path, os.Stat
+	full := path
+	stat := os.Stat
 	if !filepath.IsAbs(path) {
 		full, stat = filepath.Join(root.Name(), path), func(string) (fs.FileInfo, error) { return root.Stat(path) }
 	}

@@ -69,7 +69,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 	n := len(parts)
 	switch u.Scheme {
 	case "file":
-		if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || strings.HasSuffix(u.Path, "/") {
+		if (u.Host != "" && u.Host != "localhost") || !filepath.IsAbs(u.Path) || strings.HasSuffix(u.Path, "/") {
 			return bad("is not the absolute path of a file")
 		}
 		return location{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
@@ -77,7 +77,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 		switch {
 		case u.Host == "":
 			return bad("has no host")
-		case strings.TrimPrefix(u.Host, "www.") == "github.com" && (n == 2 || n == 3 && parts[2] == "releases") && parts[0] != "":
+		case strings.TrimPrefix(u.Host, "www.") == "github.com" && (n == 2 || (n == 3 && parts[2] == "releases")) && parts[0] != "":
 			base, err := url.Parse(h.cfg.Release)
 			if err != nil {
 				return bad("has no API")
@@ -85,7 +85,10 @@ func (h *Home) locate(source, tag string) (location, error) {
 			return location{how: HowRelease, url: base, repo: parts[0] + "/" + parts[1]}, nil
 		case n >= 3 && parts[n-3] == "repos":
 			base := *u
-			base.Path, base.RawPath, base.RawQuery, base.Fragment = "/"+strings.Join(parts[:n-3], "/"), "", "", ""
+			base.Path = "/" + strings.Join(parts[:n-3], "/")
+			base.RawPath = ""
+			base.RawQuery = ""
+			base.Fragment = ""
 			return location{how: HowRelease, url: &base, repo: parts[n-2] + "/" + parts[n-1]}, nil
 		case u.Path == "" || strings.HasSuffix(u.Path, "/"):
 			return bad("has no file name")
@@ -121,7 +124,8 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	case want != "" && a.SHA256 != "" && want != a.SHA256:
 		return a, problem(ErrChecksum, "one of the two belongs to another file: check the release", "%s has SHA-256 %s according to the release, but %s was requested", a.Source, a.SHA256, want)
 	case want != "":
-		a.SHA256, a.By = want, "request"
+		a.SHA256 = want
+		a.By = "request"
 	case a.SHA256 == "":
 		a.SHA256, a.By, err = h.publishedChecksum(ctx, c, a, siblings, req)
 	}
@@ -213,7 +217,8 @@ func (h *Home) checksumFiles(a Asset, siblings []releaseAsset, req Request) []As
 	}
 	for _, n := range names {
 		u := *a.url
-		u.Path, u.RawPath = path.Join(path.Dir(u.Path), n), ""
+		u.Path = path.Join(path.Dir(u.Path), n)
+		u.RawPath = ""
 		list = append(list, Asset{Name: n, How: a.How, url: &u})
 	}
 	return list

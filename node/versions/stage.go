@@ -174,7 +174,8 @@ func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) 
 			"if the new checksum is right, remove the version and stage it again: rm -r "+hint.Quote(v.Dir),
 			"version %s was installed from an asset with SHA-256 %s, but %s was requested", req.Tag, s.SHA256, want)
 	}
-	s.How, s.Unchecked = HowFolder, want != "" && s.SHA256 == ""
+	s.How = HowFolder
+	s.Unchecked = want != "" && s.SHA256 == ""
 	if v.Binary != "" {
 		s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag)
 	}
@@ -255,8 +256,9 @@ func (r report) throttled() report {
 	var last int64
 	text := ""
 	return func(done, total int64, t string) {
-		if t != text || done < last || total > 0 && done >= total || done-last >= max(total/200, 256<<10) {
-			last, text = done, t
+		if t != text || done < last || (total > 0 && done >= total) || done-last >= max(total/200, 256<<10) {
+			last = done
+			text = t
 			r(done, total, t)
 		}
 	}
@@ -383,7 +385,8 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 			Binary string `toml:"binary"`
 		} `toml:"node"`
 	}
-	r.Name, r.Node.Binary = tag, binary
+	r.Name = tag
+	r.Node.Binary = binary
 	text, err := toml.Marshal(r)
 	if err == nil {
 		err = durable.Write(filepath.Join(dir, runName),

@@ -46,7 +46,8 @@ func sameVersion(reported, tag string) bool {
 
 // mismatchHint returns the hint for a binary whose version differs from its tag.
 func mismatchHint(reported, tag string) string {
-	if reported = strings.TrimSpace(reported); numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
+	reported = strings.TrimSpace(reported)
+	if numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
 		return "the asset does not match that tag: check the source"
 	}
 	return "if this is the build you want, use the tag " + reported + "; you can tag your own build " + reported + "+NAME"

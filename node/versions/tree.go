@@ -108,7 +108,8 @@ func linkTarget(at, target string) (string, error) {
 	if target == "" || len(target) > maxName || target[0] == '/' || strings.ContainsAny(target, "\\\x00") {
 		return "", refuse("the link %.200q in the archive points to %.200q", at, target)
 	}
-	to, down := path.Dir(at), false
+	to := path.Dir(at)
+	down := false
 	for part := range strings.SplitSeq(target, "/") {
 		switch part {
 		case "", ".":
@@ -118,7 +119,8 @@ func linkTarget(at, target string) (string, error) {
 			}
 			to = path.Dir(to)
 		default:
-			to, down = path.Join(to, part), true
+			to = path.Join(to, part)
+			down = true
 		}
 	}
 	return to, nil
@@ -128,7 +130,8 @@ func (t *tree) visit(e entry) error {
 	if t.ctx.Err() != nil {
 		return errors.Join(errInterrupted, t.ctx.Err())
 	}
-	if t.entries++; t.entries > t.limits.entries {
+	t.entries++
+	if t.entries > t.limits.entries {
 		return refuse("the archive has more than %d entries", t.limits.entries)
 	}
 	name, err := cleanName(e.name)
@@ -148,7 +151,7 @@ func (t *tree) visit(e entry) error {
 		return err
 	}
 	was := t.seen[name]
-	if was != entryAbsent && (!e.mode.IsDir() || was != entryImplied && was != entryFolder) {
+	if was != entryAbsent && (!e.mode.IsDir() || (was != entryImplied && was != entryFolder)) {
 		return refuse("%.200q is in the archive twice", name)
 	}
 	switch {
@@ -238,7 +241,8 @@ func (t *tree) file(name string, e entry) (err error) {
 	t.files = append(t.files, name)
 	mode := fs.FileMode(0o644)
 	if e.mode&0o111 != 0 {
-		mode, t.executable[name] = 0o755, true
+		mode = 0o755
+		t.executable[name] = true
 	}
 	to := io.Discard
 	if t.root != nil {
@@ -265,7 +269,7 @@ func (t *tree) file(name string, e entry) (err error) {
 		}
 		n, err := e.body.Read(buffer)
 		t.total += int64(n)
-		if t.total > t.limits.unpacked || t.total > t.limits.slack && t.total/t.limits.ratio > t.packed {
+		if t.total > t.limits.unpacked || (t.total > t.limits.slack && t.total/t.limits.ratio > t.packed) {
 			return refuse("the archive of %s unpacks to more than %s: it looks like a decompression bomb", meter.FormatSize(t.packed), meter.FormatSize(t.total))
 		}
 		if n > 0 {
