@@ -61,7 +61,8 @@ func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
 	list := w.evaluate(v, now)
 	for i, a := range list {
 		if a.Hint != "" { // move the advice to Text: Hint is for commands, and none is known for an unmanaged node
-			list[i].Text, list[i].Hint = a.Text+"; "+a.Hint, ""
+			list[i].Text = a.Text + "; " + a.Hint
+			list[i].Hint = ""
 		}
 	}
 	return list

@@ -114,13 +114,15 @@ func (w *Watcher) probe(ctx context.Context) bool {
 	unsupported := map[string]bool{}
 	for _, c := range endpoints {
 		err := c.probe(ctx, w.cfg.Client)
-		if unsupported[c.name] = errors.Is(err, node.ErrUnknownEndpoint); err != nil && !unsupported[c.name] {
+		unsupported[c.name] = errors.Is(err, node.ErrUnknownEndpoint)
+		if err != nil && !unsupported[c.name] {
 			return false
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unsupported, w.probed = unsupported, true
+	w.unsupported = unsupported
+	w.probed = true
 	return true
 }
 

@@ -55,7 +55,7 @@ func (b *blocks) covers(first chain.Slot) bool {
 // finalSlot returns the slot of the last irreversible block; 0 if that block has not been read.
 func (b *blocks) finalSlot(v *node.View) chain.Slot {
 	i := slices.IndexFunc(b.list, func(x node.BlockInfo) bool { return x.Num == v.LIB })
-	if i < 0 || v.LIBID != "" && b.list[i].Block().ID != v.LIBID {
+	if i < 0 || (v.LIBID != "" && b.list[i].Block().ID != v.LIBID) {
 		return 0
 	}
 	return b.list[i].Block().Slot
@@ -125,7 +125,8 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 			continue
 		}
 		w := window(name, a.next, b.marks(a.next))
-		w.Provisional, a.open[w.First] = true, 0
+		w.Provisional = true
+		a.open[w.First] = 0
 		a.windows = slices.Insert(a.windows, 0, w)
 		a.total.Due, a.total.Signed, a.total.Missed = a.total.Due+w.Due, a.total.Signed+w.Signed, a.total.Missed+w.Missed
 	}
@@ -145,7 +146,8 @@ func (a *slotTally) recount(b *blocks, final chain.Slot) {
 			a.total.Signed += recounted.Signed - w.Signed
 			a.total.Missed += recounted.Missed - w.Missed
 			recounted.Provisional = final < w.First.WindowLast()
-			w, a.windows[i] = recounted, recounted
+			w = recounted
+			a.windows[i] = recounted
 		}
 		added := max(w.Missed-missed, 0)
 		a.open[w.First] += added
@@ -176,7 +178,8 @@ func window(producer string, first chain.Slot, marks string) wire.Window {
 
 // round returns the production round as a manager reports it.
 func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
-	schedule, slot := v.Schedule.Names(), chain.SlotAt(now.UnixMilli())
+	schedule := v.Schedule.Names()
+	slot := chain.SlotAt(now.UnixMilli())
 	mine := func(name string) bool { return slices.Contains(ours, name) }
 	r := wire.Round{
 		Version: v.Schedule.Version, Schedule: append([]string{}, schedule...),
