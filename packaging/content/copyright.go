@@ -78,7 +78,8 @@ func debianLicenseNote(file string) string {
 func linkedLicenses(root string, edit func(string) string) ([]*license, error) {
 	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // a short command
 		"{{if .Standard}}Go\t{{context.GOROOT}}{{else if .Module.Version}}{{.Module.Path}} {{.Module.Version}}\t{{.Module.Dir}}{{end}}", program)
-	list.Dir, list.Stderr = root, os.Stderr
+	list.Dir = root
+	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%v: %w", list, err)
