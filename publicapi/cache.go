@@ -49,10 +49,13 @@ func cacheable(path string, body []byte, final uint32) (canonical string, ttl ti
 	if match == nil || match[1] != field {
 		return "", 0
 	}
-	number, id := match[2]+match[3], match[4]
+	number := match[2] + match[3]
+	id := match[4]
 	base := 10
 	if id != "" {
-		number, base = id[:8], 16 // an id begins with the block's number
+		// an id begins with the block's number
+		number = id[:8]
+		base = 16
 	}
 	n, err := strconv.ParseUint(number, base, 32)
 	switch {

@@ -34,7 +34,8 @@ func newPacer(next http.Handler) (*pacer, error) {
 // ServeHTTP waits for the request's turn, then serves it.
 func (p *pacer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
-	if p.admitted++; p.admitted%requestsPerPoll == 0 {
+	p.admitted++
+	if p.admitted%requestsPerPoll == 0 {
 		p.awaitPoll()
 	}
 	p.mu.Unlock()

@@ -108,7 +108,7 @@ func newAllowList(more []string) paths {
 // for paths added by the operator.
 func searchesHistory(path string) bool {
 	return blockPaths[path] != "" || path == headerStatePath ||
-		!slices.Contains(readPaths, path) && !slices.Contains(writePaths, path)
+		(!slices.Contains(readPaths, path) && !slices.Contains(writePaths, path))
 }
 
 // canonical returns a request's path, if it is allowed. As in nodeos, it must match exactly: nothing is cleaned,

@@ -113,7 +113,7 @@ func (r *relay) queryNode(ctx context.Context, q query) (response, error) {
 
 func notConnected(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" || errors.Is(err, errClosed)
+	return (ok && op.Op == "dial") || errors.Is(err, errClosed)
 }
 
 // retryable reports whether a query that failed with err may be sent to another node. On error from the query's own

@@ -77,7 +77,8 @@ func newResponse(from *http.Response) (response, error) {
 	r := response{status: status, contentType: from.Header.Get("Content-Type")}
 	r.declined = from.Header.Get(forwardedHeader) != ""
 	if from.ContentLength < 0 || from.ContentLength > maxBufferedResponse {
-		r.stream, r.length = from.Body, from.ContentLength
+		r.stream = from.Body
+		r.length = from.ContentLength
 		return r, nil
 	}
 	r.body = make([]byte, from.ContentLength)

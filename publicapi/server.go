@@ -295,7 +295,8 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request, limit int64) (
 }
 
 func (s *Server) health(set *rules) response {
-	status, problem := http.StatusOK, cmp.Or(s.Closed(), s.overload(set))
+	status := http.StatusOK
+	problem := cmp.Or(s.Closed(), s.overload(set))
 	if problem != "" {
 		status = http.StatusServiceUnavailable
 	}
