@@ -47,7 +47,8 @@ const (
 func OpenToWriters(path string) (open []*OpenError) {
 	shared := false // the parent has the sticky bit, so only an entry's owner may replace it
 	_ = durable.Walk(path, func(at string, info fs.FileInfo) error {
-		mode, inStickyDir := info.Mode(), shared
+		mode := info.Mode()
+		inStickyDir := shared
 		shared = false
 		if owner := ownerOf(info); inStickyDir && owner != 0 && int(owner) != os.Geteuid() {
 			open = append(open, &OpenError{
@@ -61,7 +62,8 @@ func OpenToWriters(path string) (open []*OpenError) {
 		if seen || mode.Type() == fs.ModeSymlink || !othersHave(at, info, mayWrite) {
 			return nil
 		}
-		if shared = mode.IsDir() && mode&fs.ModeSticky != 0; shared {
+		shared = mode.IsDir() && mode&fs.ModeSticky != 0
+		if shared {
 			return nil
 		}
 		open = append(open, &OpenError{
@@ -150,7 +152,8 @@ func (a *accounts) groupHasUntrusted(gid uint32) bool {
 			continue
 		}
 		uid, err := strconv.ParseUint(f[2], 10, 32)
-		if trusted[f[0]] = err == nil && slices.Contains(a.trusted, uint32(uid)); !trusted[f[0]] && f[3] == id {
+		trusted[f[0]] = err == nil && slices.Contains(a.trusted, uint32(uid))
+		if !trusted[f[0]] && f[3] == id {
 			return true
 		}
 	}

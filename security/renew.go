@@ -58,7 +58,8 @@ type renewal struct {
 
 // scheduleRenewal schedules the next attempt after a file change, a renewal or a failure.
 func (k *CertManager) scheduleRenewal(r renewal) renewal {
-	c, now := k.loaded.Load().leaf(), k.cfg.Now()
+	c := k.loaded.Load().leaf()
+	now := k.cfg.Now()
 	switch {
 	case r.failures > 0:
 		r.at = now.Add(retryAfter(r.failures, c, now, rand.Float64()))
