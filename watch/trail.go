@@ -32,7 +32,9 @@ func trails(paths []string) []string {
 // itself or the first missing entry. Their parent paths contain no symlinks.
 func trail(path string) []string {
 	var names []string
-	at, rest, links := "/", parts(path), 0
+	at := "/"
+	rest := parts(path)
+	links := 0
 	for len(rest) > 0 {
 		name := filepath.Join(at, rest[0]) // safe for "..", because at contains no symlinks
 		rest = rest[1:]
@@ -43,7 +45,8 @@ func trail(path string) []string {
 		case info.Mode()&fs.ModeSymlink != 0:
 			names = append(names, name)
 			to, err := os.Readlink(name)
-			if links++; err != nil || links > maxLinks {
+			links++
+			if err != nil || links > maxLinks {
 				return names
 			}
 			if filepath.IsAbs(to) {

@@ -73,7 +73,8 @@ func (w *watcher) run(ctx context.Context) {
 	var failures <-chan error
 	if w.notifier != nil {
 		defer func() { _ = w.notifier.Close() }()
-		events, failures = w.notifier.Events, w.notifier.Errors
+		events = w.notifier.Events
+		failures = w.notifier.Errors
 	}
 	poll := time.NewTimer(clock.NextTick(w.interval))
 	defer poll.Stop()
@@ -168,7 +169,8 @@ func (w *watcher) updateWatches() {
 // watchFolders watches the folders that contain w.names. It returns false if one has disappeared.
 func (w *watcher) watchFolders() bool {
 	var folders []string
-	failure, allExist := "", true
+	failure := ""
+	allExist := true
 	for _, name := range w.names {
 		dir := filepath.Dir(name)
 		if slices.Contains(folders, dir) {
