@@ -1,0 +1,184 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/internal/antelope/genesisfile"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/antelope/nodehistory"
+)
+
+// spawn prepares the configuration and the data, and starts nodeos. drained is closed once its output has been read.
+func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained chan struct{}, err error) {
+	setup, err := s.prepare(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	layout := s.Layout()
+	if held := layout.inUseError(); held != nil {
+		return nil, nil, held
+	}
+	if dropped, err := layout.DropLeftovers(); err != nil || len(dropped) > 0 {
+		s.log.Info("unfinished snapshots of an earlier run deleted", "paths", dropped, "err", err)
+	}
+	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
+	s.repairData(layout, history.Dirs)
+	if err := createSnapshotsFolder(history.Dirs); err != nil {
+		return nil, nil, err
+	}
+	cmd, err := s.buildCommand(layout, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.startWithPipes(cmd, setup)
+}
+
+// prepare chooses the program, writes its configuration and returns the setupDigest.
+func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
+	if err := s.selectProgram(ctx); err != nil {
+		return "", err
+	}
+	if s.cfg.Prepare != nil {
+		if err := s.cfg.Prepare(ctx, s.program); err != nil {
+			return "", fmt.Errorf("prepare: %w", err)
+		}
+	}
+	config, err := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
+	if err != nil {
+		return "", fmt.Errorf("no config.ini, and nodeos would create one that listens on 0.0.0.0: %w", err)
+	}
+	logging, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "logging.json")) // optional
+	return s.setupDigest(config, logging), nil
+}
+
+// repairData repairs what a kill or a power loss may have left. A failure is only logged: nodeos then reports what it
+// cannot use.
+func (s *Supervisor) repairData(layout Layout, dirs nodedirs.Dirs) {
+	if dropped, err := dropUnwrittenFiles(dirs); len(dropped) > 0 {
+		s.log.Warn("deleting files that nodeos left empty", "paths", dropped, "err", err)
+	}
+	if change, err := layout.JoinBlockLog(); err != nil || change != "" {
+		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
+	}
+	if dropped, err := layout.dropUnwrittenState(); dropped {
+		s.log.Warn("deleting a state that an interrupted start left empty", "err", err)
+	}
+	if dropped, err := nodehistory.DropBadIndexes(dirs.StateHistory); len(dropped) > 0 {
+		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
+	}
+}
+
+// buildCommand lets the program adjust its arguments to the data, and returns the command that starts nodeos.
+func (s *Supervisor) buildCommand(layout Layout, p plan) (*exec.Cmd, error) {
+	if s.program.Launch != nil {
+		var err error
+		s.program.Args, err = s.program.Launch(layout, s.program.Args)
+		if err != nil {
+			return nil, err
+		}
+	}
+	args, err := layout.protectForeignFiles(s.args(p))
+	if err != nil {
+		return nil, err
+	}
+	args, err = genesisfile.Readable(args, s.cfg.ConfigDir)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // stopped by SIGTERM, not by a context's SIGKILL
+	cmd.Env = environment(s.program.Env)
+	return cmd, nil
+}
+
+func (s *Supervisor) args(p plan) []string {
+	return nodeargs.WithManaged(s.cfg.ConfigDir, s.cfg.DataDir, slices.Concat(s.program.Args, p.args))
+}
+
+// startWithPipes starts cmd, and passes its stderr to the pipeline. Its stdout too, unless Config.Stdout is set.
+func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess, drained chan struct{}, err error) {
+	var ours, theirs []*os.File // the read ends, and the ends for the child
+	defer func() {
+		closePipes(theirs)
+		if err != nil {
+			closePipes(ours)
+		}
+	}()
+	stderr, toStderr, err := pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	ours = append(ours, stderr)
+	theirs = append(theirs, toStderr)
+
+	var stdout, toStdout *os.File
+	if s.cfg.Stdout != nil {
+		toStdout, err = s.cfg.Stdout()
+		if err != nil {
+			return nil, nil, fmt.Errorf("stdout: %w", err)
+		}
+	} else {
+		stdout, toStdout, err = pipe()
+		if err != nil {
+			return nil, nil, err
+		}
+		ours = append(ours, stdout)
+	}
+	theirs = append(theirs, toStdout)
+
+	s.cfg.Pipeline.activity.Store(time.Now().UnixNano())
+	c, err = s.startNode(cmd, setup, toStdout, toStderr)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.cfg.Nice {
+		lowerPriority(c.PID())
+		_ = Expendable(c.PID())
+	}
+	return c, s.drain(ours), nil
+}
+
+func closePipes(pipes []*os.File) {
+	for _, f := range pipes {
+		_ = f.Close()
+	}
+}
+
+// drain reads the pipes until EOF. The first is stderr; the second, if any, is stdout.
+func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
+	drained := make(chan struct{})
+	finished := make(chan struct{}, len(pipes))
+	for i, f := range pipes {
+		go func() {
+			if err := s.cfg.Pipeline.Read([]string{"stderr", "stdout"}[i], f); err != nil {
+				s.log.Warn("reading the node's output", "err", err)
+			}
+			_ = f.Close()
+			finished <- struct{}{}
+		}()
+	}
+	go func() {
+		for range pipes {
+			<-finished
+		}
+		close(drained)
+	}()
+	return drained
+}
+
+// environment removes variables that nodeos must not inherit.
+func environment(env []string) []string {
+	if env == nil {
+		env = os.Environ()
+	}
+	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
+		return strings.HasPrefix(kv, "JOURNAL_STREAM=") || strings.HasPrefix(kv, "ROUNDTABLE_") || strings.HasPrefix(kv, "NOTIFY_SOCKET=")
+	})
+}
