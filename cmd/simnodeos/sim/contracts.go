@@ -111,7 +111,9 @@ func (a action) arguments() (args arguments) {
 		args.to = r.name()
 	}
 	if a.name == "transfer" {
-		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() // an asset's amount is signed
+		args.to = r.name()
+		args.amount = int64(r.uint64()) // an asset's amount is signed
+		args.symbol = r.uint64()
 		r.take(r.length())
 	}
 	args.err = r.err

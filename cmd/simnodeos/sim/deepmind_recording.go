@@ -181,7 +181,9 @@ func (r *unpacker) actionTrace() (run execution) {
 		r.length()
 		r.length()
 	}
-	run.receiver, run.account, run.name = r.name(), r.name(), r.name()
+	run.receiver = r.name()
+	run.account = r.name()
+	run.name = r.name()
 	r.take(16 * r.length()) // authorization
 	run.data = r.take(r.length())
 	r.take(1 + 8)

@@ -68,7 +68,9 @@ func (c *controller) identify(g *genesis, o *options) error {
 	if c.savanna || o.isSet("sim-schedule") || o.isSet("sim-keys") {
 		identity += fmt.Sprintf("%s savanna=%t", sched.json(0), c.savanna)
 	}
-	c.genesis, c.sched, c.chainID = g, sched, sha256.Sum256([]byte(identity))
+	c.genesis = g
+	c.sched = sched
+	c.chainID = sha256.Sum256([]byte(identity))
 	return nil
 }
 

@@ -276,8 +276,10 @@ var apiPlugin = map[string]string{
 }
 
 func (n *Node) serves(category string) bool {
-	p := apiPlugin[category]
-	return (p == "" && (n.hasPlugin("chain_api") || n.hasPlugin("http"))) || (p != "" && n.hasPlugin(p))
+	if p := apiPlugin[category]; p != "" {
+		return n.hasPlugin(p)
+	}
+	return n.hasPlugin("chain_api") || n.hasPlugin("http")
 }
 
 func (n *Node) logEndpoints(categories ...string) {

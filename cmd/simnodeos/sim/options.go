@@ -168,7 +168,9 @@ func parseArgs(args []string) (*options, error) {
 		case strings.HasPrefix(name, "--"):
 			long := name[2:]
 			if eq := strings.IndexByte(long, '='); eq >= 0 {
-				long, value, hasValue = long[:eq], long[eq+1:], true
+				value = long[eq+1:]
+				hasValue = true
+				long = long[:eq]
 			}
 			spec = optionSpecs[long]
 		case strings.HasPrefix(name, "-") && len(name) >= 2:
@@ -240,7 +242,8 @@ func (o *options) readConfig() error {
 		if !ok || !spec.config {
 			return initializeError(324, "Unknown option '%s' inside the config file %s", name, o.configFile)
 		}
-		if spec.def != "" && (value == spec.def || (spec.def == "1" && value == "true") || (spec.def == "0" && value == "false")) {
+		defaultAsWord := (spec.def == "1" && value == "true") || (spec.def == "0" && value == "false")
+		if spec.def != "" && (value == spec.def || defaultAsWord) {
 			atDefault[name] = true
 		}
 		if (spec.flag && !isTrue(value)) || (given[name] && !slices.Contains(additiveOptions, name)) {
