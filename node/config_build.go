@@ -109,7 +109,9 @@ func Build(s Settings) (Built, error) {
 			return Built{}, err
 		}
 		template = slices.DeleteFunc(template, isDeepMindOption)
-		s.Producers, s.Keys, s.Extra = nil, nil, slices.Concat(s.Extra, s.DeepMind.settings())
+		s.Producers = nil
+		s.Keys = nil
+		s.Extra = slices.Concat(s.Extra, s.DeepMind.settings())
 	}
 	if s.RelaysVotes && !slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "vote-threads" }) {
 		template = append(template, Setting{Key: "vote-threads", Value: "4"})

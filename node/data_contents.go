@@ -52,7 +52,8 @@ func (c Contents) Clean() bool { return c.Memory && (c.ChainHead || c.closedByLe
 // Replayable reports whether the blocks alone are enough for a replay: they start at block 1 and have an index (facts
 // 18, 19).
 func (c Contents) Replayable() bool {
-	return c.Log && c.Index && !c.Pruned && c.First == 1 && c.Last >= 1
+	fromBlockOne := !c.Pruned && c.First == 1 && c.Last >= 1
+	return c.Log && c.Index && fromBlockOne
 }
 
 // Holds inspects a data directory with nodeos' default layout; see Layout.Holds.
@@ -69,9 +70,13 @@ func (l Layout) Holds() (Contents, error) {
 		}
 		return err == nil && info.Mode().IsRegular()
 	}
-	c.Log, c.Index, c.Memory = isFile(l.log()), isFile(l.index()), isFile(l.stateFile())
-	c.ChainHead, c.ForkDB = isFile(l.chainHead()), isFile(l.forkDB())
-	c.Unindexed, c.closedByLeap = c.Log && hasUnindexedBlocks(l.log()), c.Memory && closedByLeap(l.stateFile())
+	c.Log = isFile(l.log())
+	c.Index = isFile(l.index())
+	c.Memory = isFile(l.stateFile())
+	c.ChainHead = isFile(l.chainHead())
+	c.ForkDB = isFile(l.forkDB())
+	c.Unindexed = c.Log && hasUnindexedBlocks(l.log())
+	c.closedByLeap = c.Memory && closedByLeap(l.stateFile())
 
 	strides, err := l.strides()
 	errs = append(errs, err)

@@ -180,8 +180,10 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w holdCondition) {
 		if text != lastReason {
 			lastReason = text
 			s.set(func(st *Status) {
-				st.State, st.servedSeq, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(),
-					s.cfg.Now().Add(holdPollInterval)
+				st.State = StateBackoff
+				st.servedSeq = seq
+				st.Hint = w.cause.hint()
+				st.Next = s.cfg.Now().Add(holdPollInterval)
 				st.Reason = text + w.suffix
 			})
 		}

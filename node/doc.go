@@ -16,5 +16,8 @@
 //   - monitor: the chain as the node sees it.
 //   - exec: other processes, such as hooks, workers and temporary nodes.
 //
-// "Fact N" in comments refers to docs/design/nodeos.md.
+// An order is a request to start, stop or restart the node. The keeper is the parent process that lets nodeos outlive
+// its manager, and a sidecar is a program that runs while nodeos is up. A stride is a completed part of the block log.
+//
+// "Fact N" in comments refers to docs/design/nodeos.md, and tags like [S5] and [L10] to docs/design/lease.md.
 package node

@@ -41,7 +41,12 @@ func (m *message) continuedBy(text string) bool {
 	if !m.begun {
 		return false
 	}
-	if text == "" || text[0] == ' ' || text[0] == '\t' || text[0] == '}' || text[0] == ']' {
+	if text == "" {
+		return true
+	}
+	indented := text[0] == ' ' || text[0] == '\t'
+	closesJSON := text[0] == '}' || text[0] == ']'
+	if indented || closesJSON {
 		return true
 	}
 	return m.allowsUnformatted && !startsWithAny(text, messageStartPrefixes[:5])

@@ -35,9 +35,18 @@ func ParseLogLine(s string) (LogLine, bool) {
 	return l, true
 }
 
+// hasJournalPrefix reports whether s has a priority such as `<6>` before its text.
+func hasJournalPrefix(s string) bool {
+	if len(s) <= 3 {
+		return false
+	}
+	isDigit := '0' <= s[1] && s[1] <= '9'
+	return s[0] == '<' && isDigit && s[2] == '>'
+}
+
 // parseLine is ParseLogLine with timestamp caching. If it returns false, l must not be used.
 func (t *timeParser) parseLine(s string, l *LogLine) bool {
-	if len(s) > 3 && s[0] == '<' && s[1] >= '0' && s[1] <= '9' && s[2] == '>' {
+	if hasJournalPrefix(s) {
 		s = s[3:]
 	}
 	if t.parseColumns(s, l) {
@@ -62,8 +71,12 @@ const (
 // parseColumns is the fast path for lines whose header has fixed columns, as nearly all do. parseWords handles the
 // rest, and would parse these identically.
 func (t *timeParser) parseColumns(s string, l *LogLine) bool {
-	if len(s) < atMessage || s[atTime-1] != ' ' || s[atThread-1] != ' ' || s[atFile-1] != ' ' || s[atClosing-1:atMessage] != " ] " ||
-		s[atThread] == ' ' || s[atFunc] <= ' ' {
+	if len(s) < atMessage {
+		return false
+	}
+	separated := s[atTime-1] == ' ' && s[atThread-1] == ' ' && s[atFile-1] == ' ' && s[atClosing-1:atMessage] == " ] "
+	filled := s[atThread] != ' ' && s[atFunc] > ' '
+	if !separated || !filled {
 		return false
 	}
 	level, known := levelNamed(strings.TrimSuffix(s[:atTime-1], " "))

@@ -209,7 +209,9 @@ func (s *stream) keepEvent(e *Event) {
 		if e.Producer != s.producer {
 			s.producer = strings.Clone(e.Producer)
 		}
-		e.Producer, e.Block.ID, e.Message = s.producer, s.copyString(e.Block.ID), ""
+		e.Producer = s.producer
+		e.Block.ID = s.copyString(e.Block.ID)
+		e.Message = ""
 		return
 	}
 	s.parsed.Message = s.copyString(s.parsed.Message)
@@ -255,7 +257,7 @@ func (s *stream) log(parsed bool, text string) {
 		if !known {
 			s.counts.unknown++
 		}
-		s.message.wanted = s.wanted(s.message.level)
+		s.message.wanted = s.lookUpLevel(s.message.level)
 	}
 	m := &s.message
 	if !m.wanted || text == "" {
@@ -274,8 +276,8 @@ func (s *stream) log(parsed bool, text string) {
 	}
 }
 
-// wanted reports whether a level is enabled, checking once per read.
-func (s *stream) wanted(level slog.Level) bool {
+// lookUpLevel reports whether a level is enabled, and remembers the answer for the rest of this read.
+func (s *stream) lookUpLevel(level slog.Level) (enabled bool) {
 	w := &s.levels[levelIndex(level)]
 	if *w == levelUnknown {
 		*w = levelOff

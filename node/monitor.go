@@ -182,14 +182,22 @@ func equalViews(a, b *View) bool {
 	if !same || !maps.Equal(x.Voters, y.Voters) || (x.Voters == nil) != (y.Voters == nil) {
 		return false
 	}
-	return x.Running == y.Running && x.Healthy == y.Healthy && x.Reason == y.Reason && x.Head == y.Head &&
-		x.HeadProducer == y.HeadProducer && x.HeadAt.Equal(y.HeadAt) && x.LIB == y.LIB && x.LIBID == y.LIBID &&
-		x.ChainID == y.ChainID && x.Version == y.Version && x.PausedKnown == y.PausedKnown && x.Paused == y.Paused &&
-		x.PausedSince.Equal(y.PausedSince) && x.Stalled == y.Stalled && x.Stuck == y.Stuck && x.Syncing == y.Syncing && x.PeersKnown == y.PeersKnown &&
-		x.Peers == y.Peers && x.PeerHead == y.PeerHead && x.ScheduleKnown == y.ScheduleKnown && x.Savanna == y.Savanna && x.DB == y.DB &&
-		x.LastProduced == y.LastProduced && x.LastReceived == y.LastReceived && x.LastNotProducing == y.LastNotProducing &&
-		x.LastNotProducingAt.Equal(y.LastNotProducingAt) && x.LIBAt.Equal(y.LIBAt) && x.Votes == y.Votes && x.Skipped == y.Skipped &&
-		x.Earliest == y.Earliest && x.Irreversible == y.Irreversible
+	sameNode := x.Running == y.Running && x.ChainID == y.ChainID && x.Version == y.Version && x.DB == y.DB
+	sameHealth := x.Healthy == y.Healthy && x.Reason == y.Reason
+	sameProgress := x.Stalled == y.Stalled && x.Stuck == y.Stuck && x.Syncing == y.Syncing
+	sameHead := x.Head == y.Head && x.HeadProducer == y.HeadProducer && x.HeadAt.Equal(y.HeadAt)
+	sameLIB := x.LIB == y.LIB && x.LIBID == y.LIBID && x.LIBAt.Equal(y.LIBAt)
+	sameRange := x.Earliest == y.Earliest && x.Irreversible == y.Irreversible
+	samePause := x.PausedKnown == y.PausedKnown && x.Paused == y.Paused && x.PausedSince.Equal(y.PausedSince)
+	samePeers := x.PeersKnown == y.PeersKnown && x.Peers == y.Peers && x.PeerHead == y.PeerHead
+	sameConsensus := x.ScheduleKnown == y.ScheduleKnown && x.Savanna == y.Savanna && x.Votes == y.Votes
+	sameBlocks := x.LastProduced == y.LastProduced && x.LastReceived == y.LastReceived && x.Skipped == y.Skipped
+	sameRefusal := x.LastNotProducing == y.LastNotProducing && x.LastNotProducingAt.Equal(y.LastNotProducingAt)
+
+	sameCondition := sameNode && sameHealth && sameProgress && samePeers
+	sameChain := sameHead && sameLIB && sameRange && sameConsensus
+	sameProduction := samePause && sameBlocks && sameRefusal
+	return sameCondition && sameChain && sameProduction
 }
 
 func equalSchedules(a, b Schedule) bool {

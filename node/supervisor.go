@@ -141,7 +141,10 @@ type order struct {
 // New checks the configuration and locks the data directory, which may fail with ErrLocked. It starts nothing; if Run
 // is never called, Close releases the lock.
 func New(cfg Config) (*Supervisor, error) {
-	if (cfg.Path == "" && cfg.Program == nil) || cfg.ConfigDir == "" || cfg.DataDir == "" || cfg.Pipeline == nil || (cfg.Client == nil && cfg.Ready == nil) {
+	hasProgram := cfg.Path != "" || cfg.Program != nil
+	hasFolders := cfg.ConfigDir != "" && cfg.DataDir != ""
+	hasProbe := cfg.Client != nil || cfg.Ready != nil
+	if !hasProgram || !hasFolders || !hasProbe || cfg.Pipeline == nil {
 		return nil, errors.New("node: Config needs ConfigDir, DataDir, Pipeline, Path or Program, and Client or Ready")
 	}
 	if cfg.Program == nil {

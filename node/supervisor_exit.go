@@ -103,7 +103,8 @@ func (e Exit) String() string {
 // AtStart reports whether the node failed during startup: no process was created, or nodeos refused to start. Code 254
 // alone is not enough: nodeos exits with it for any exception, even after days.
 func (e Exit) AtStart() bool {
-	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || (e.Code == 254 && !e.up)
+	refused := e.Code == 254 && !e.up
+	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || refused
 }
 
 // Dirty reports whether nodeos found its database dirty: exit code 2 with the matching message, while no other process

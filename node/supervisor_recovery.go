@@ -131,7 +131,11 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	}
 	s.log.Info("node will be started again", "in", wait, "exits", len(exits))
 	s.set(func(st *Status) {
-		st.State, st.servedSeq, st.Reason, st.Hint, st.Next = state, seq, reason, exit.Hint(), s.cfg.Now().Add(wait)
+		st.State = state
+		st.servedSeq = seq
+		st.Reason = reason
+		st.Hint = exit.Hint()
+		st.Next = s.cfg.Now().Add(wait)
 	})
 	s.idle(ctx, seq, wait)
 }
@@ -157,6 +161,11 @@ func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
 
 // markDown marks the node as failed and waits for a start, stop or restart request newer than seq.
 func (s *Supervisor) markDown(ctx context.Context, seq uint64, exit Exit, reason string) {
-	s.set(func(st *Status) { st.State, st.servedSeq, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
+	s.set(func(st *Status) {
+		st.State = StateFailed
+		st.servedSeq = seq
+		st.Reason = reason
+		st.Hint = exit.Hint()
+	})
 	s.idle(ctx, seq, 0)
 }

@@ -117,7 +117,11 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 		return "", err
 	}
 	log.Info("sidecar started", "pid", c.PID())
-	s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateRunning, c.PID(), "" })
+	s.setSidecar(i, func(st *SidecarStatus) {
+		st.State = StateRunning
+		st.PID = c.PID()
+		st.Reason = ""
+	})
 	select {
 	case <-c.Done():
 		finish()

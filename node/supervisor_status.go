@@ -49,7 +49,9 @@ type Status struct {
 // isCrash reports whether a node crashed. A refusal to start (as with a dirty database) does not count, nor does a
 // requested stop, or an exit caused by a full disk or a stop block.
 func isCrash(e Exit) bool {
-	died := e.up || e.Signal != 0 || (e.Cause == CauseUnknown && !e.AtStart()) || (e.Suspect && !e.Damaged())
+	unexplained := e.Cause == CauseUnknown && !e.AtStart()
+	leftDataSuspect := e.Suspect && !e.Damaged()
+	died := e.up || e.Signal != 0 || unexplained || leftDataSuspect
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()
 }
 
