@@ -25,8 +25,8 @@ func watchClock() clockWatch {
 	return clockWatch{fd}
 }
 
-// wasSet reports whether the clock was set since the last call. When in doubt, it returns true.
-func (w *clockWatch) wasSet() bool {
+// takeStep reports whether the clock was set since the last call, and forgets it. When in doubt, it returns true.
+func (w *clockWatch) takeStep() bool {
 	if w.fd < 0 { // the process may have had no descriptor to spare
 		*w = watchClock()
 		return true

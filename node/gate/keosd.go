@@ -76,6 +76,7 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	// No keep-alive: a connection that died between requests would cost a slot (docs/design/nodeos.md, fact 45).
 	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
 	path := strings.TrimSuffix(u.Path, keosdSignPath) // as in a signature-provider line
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
 	switch {
 	case u.Scheme == "unix" && u.Host == "" && strings.HasPrefix(path, "/"):
 		s.base = "http://localhost"
@@ -83,7 +84,7 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", path)
 		}
-	case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && (path == "" || path == "/"):
+	case isHTTP && u.Host != "" && (path == "" || path == "/"):
 		s.base = u.Scheme + "://" + u.Host
 		s.displayAddr = s.base
 	default:

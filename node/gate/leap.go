@@ -97,7 +97,8 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	}
 	line := logLine{kind: lineStart, num: num, producer: m[3], derived: true}
 	line.slot = max(chain.SlotAt(from), l.head.Slot) + 1
-	switch stepped := l.clockStepped(); {
+	stepped := l.trackClockStep()
+	switch {
 	case l.head.Num == 0 || l.head.Num+1 != num:
 		line.uncertainReason = "the time of the previous block is unknown"
 	case stepped || to < from:
@@ -108,8 +109,9 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	return line, true
 }
 
-// clockStepped reports whether the clock may have been set while nodeos made the current announcement.
-func (l *leapLog) clockStepped() bool {
+// trackClockStep advances l.step at an announcement. It reports whether the clock may have been set while nodeos made
+// that announcement.
+func (l *leapLog) trackClockStep() bool {
 	if l.clockSet() {
 		l.step = stepUnread
 	}

@@ -260,17 +260,17 @@ func TestLeapSlotAgainstModel(t *testing.T) {
 func TestClockWatch(t *testing.T) {
 	w := watchClock()
 	defer w.close()
-	w.wasSet() // the machine's clock may really have been set
-	if w.wasSet() {
+	w.takeStep() // the machine's clock may really have been set
+	if w.takeStep() {
 		t.Error("a clock that nobody sets counts as set")
 	}
 	late := &clockWatch{-1}
 	defer late.close()
-	if !late.wasSet() {
+	if !late.takeStep() {
 		t.Error("without the kernel's timer the clock counts as steady")
 	}
-	late.wasSet()
-	if late.wasSet() {
+	late.takeStep()
+	if late.takeStep() {
 		t.Error("a timer that could not be created at first is never created")
 	}
 }

@@ -104,7 +104,10 @@ func isTrustedHeader(s string) bool { return headerMatches(s, "debug", producerF
 // headerMatches validates a line's header except its thread and function. level must be padded, and file must end with
 // a colon.
 func headerMatches(s, level, file string) bool {
-	if s[:headTime-1] != level || s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
+	if s[:headTime-1] != level {
+		return false
+	}
+	if s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
 		return false
 	}
 	if _, err := time.Parse(timeLayout, s[headTime:headThread-1]); err != nil {
@@ -137,7 +140,11 @@ func parseStart(m string) (logLine, bool) {
 	}
 	n, ok := parseNum(num)
 	t, err := time.Parse(timeLayout, at)
-	if !ok || err != nil || len(at) != len(timeLayout) || t.UnixMilli() < chain.EpochMillis || t.UnixMilli()%chain.SlotMillis != 0 || !isName(producer) {
+	if !ok || err != nil || len(at) != len(timeLayout) {
+		return logLine{}, false
+	}
+	isSlotTime := t.UnixMilli() >= chain.EpochMillis && t.UnixMilli()%chain.SlotMillis == 0
+	if !isSlotTime || !isName(producer) {
 		return logLine{}, false
 	}
 	return logLine{kind: lineStart, num: n, slot: chain.SlotAt(t.UnixMilli()), producer: producer}, true
@@ -166,7 +173,10 @@ func isName(s string) bool {
 		return false
 	}
 	for i := range len(s) {
-		if c := s[i]; (c < 'a' || c > 'z') && (c < '1' || c > '5') && c != '.' {
+		c := s[i]
+		isLetter := 'a' <= c && c <= 'z'
+		isDigit := '1' <= c && c <= '5'
+		if !isLetter && !isDigit && c != '.' {
 			return false
 		}
 	}

@@ -71,9 +71,12 @@ func (g *Gate) Adopt(fd int, leap5 bool) {
 }
 
 func (g *Gate) begin(r *run) {
-	r.block, r.lines, r.watch = &announcedBlock{}, make(chan []byte, lineQueueSize), watchClock()
-	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
-	r.leap.clockSet = r.watch.wasSet
+	r.block = &announcedBlock{}
+	r.lines = make(chan []byte, lineQueueSize)
+	r.watch = watchClock()
+	r.delivered = make(chan struct{})
+	r.pipe = pipeName(r.fd)
+	r.leap.clockSet = r.watch.takeStep
 	g.mu.Lock()
 	g.runs++
 	r.id = g.runs
@@ -243,8 +246,8 @@ func (g *Gate) line(r *run, text string) {
 	}
 	r.log.read(l, g.clock())
 	r.block = r.block.next(l)
-	if l.kind == lineStart && l.uncertainReason == "" && r == g.run && g.ours[l.producer] &&
-		l.slot <= g.clock()+g.cfg.MaxAhead {
+	isCertainStart := l.kind == lineStart && l.uncertainReason == ""
+	if isCertainStart && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
 		g.lastStarted = l.slot
 	}
 }

@@ -101,7 +101,7 @@ func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) 
 		wake := func(patient bool) {
 			current := !w.gone && w.starts == m.starts
 			waits := current && m.lacksExtension(w.text, clock())
-			if got := g.needsExtension(&w.request); got != waits {
+			if got := g.askForExtension(&w.request); got != waits {
 				rt.Fatalf("waits %v, the model says %v: %+v", got, waits, m)
 			}
 			if waits {

@@ -74,10 +74,20 @@ func readRequest(r io.Reader) (digest [32]byte, key k1.PublicKey, err error) {
 	return readBody(buf[start : start+length])
 }
 
+// isPostLine reports whether line is the request line of a POST over HTTP/1.
+func isPostLine(line string) bool {
+	f := strings.Split(line, " ")
+	if len(f) != 3 {
+		return false
+	}
+	isHTTP1 := f[2] == "HTTP/1.1" || f[2] == "HTTP/1.0"
+	return f[0] == http.MethodPost && strings.HasPrefix(f[1], "/") && isHTTP1
+}
+
 // readHead checks the request line and returns the Content-Length.
 func readHead(head string) (length int, err error) {
 	lines := strings.Split(head, "\r\n")
-	if f := strings.Split(lines[0], " "); len(f) != 3 || f[0] != http.MethodPost || !strings.HasPrefix(f[1], "/") || (f[2] != "HTTP/1.1" && f[2] != "HTTP/1.0") {
+	if !isPostLine(lines[0]) {
 		return 0, fmt.Errorf("%w: not a POST over HTTP/1", errRequest)
 	}
 	length = -1

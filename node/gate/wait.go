@@ -14,7 +14,10 @@ const recheckInterval = 50 * time.Millisecond
 // decides anything, so the request is equivalent to one that arrived later [S12].
 func (g *Gate) await(ctx context.Context, q *request) {
 	changed := g.Events()
-	if g.cfg.Patience <= 0 || !g.needsExtension(q) {
+	if g.cfg.Patience <= 0 {
+		return
+	}
+	if asked := g.askForExtension(q); !asked {
 		return
 	}
 	began := time.Now()
@@ -29,14 +32,14 @@ func (g *Gate) await(ctx context.Context, q *request) {
 		case <-ctx.Done():
 		}
 		changed = g.Events()
-		waiting = ctx.Err() == nil && g.needsExtension(q)
+		waiting = ctx.Err() == nil && g.askForExtension(q)
 	}
 	g.count.waits.Observe(time.Since(began))
 }
 
-// needsExtension reports whether the request would be signed if the lease were extended. If so, it ties the request to
-// the announced block and tells the controllers, which then extend the lease.
-func (g *Gate) needsExtension(q *request) bool {
+// askForExtension ties the request to the announced block and tells the controllers, which then extend the lease. It
+// does so only if the request would be signed after an extension, and reports whether that is the case.
+func (g *Gate) askForExtension(q *request) bool {
 	savanna := g.savanna()
 	g.mu.Lock()
 	defer g.mu.Unlock()
