@@ -80,8 +80,9 @@ func (a *Archive) claim(ctx context.Context) error {
 	a.mu.Lock()
 	c := &a.chain
 	stored := a.listed
-	ours := a.audited && a.survey.chainCompared && len(a.conflicts) == 0 && len(stored) == 1 && len(c.have) == 1 &&
-		c.bundled.contains(stored.last())
+	agrees := a.audited && a.survey.chainCompared && len(a.conflicts) == 0
+	gapless := len(stored) == 1 && len(c.have) == 1
+	ours := agrees && gapless && c.bundled.contains(stored.last())
 	a.mu.Unlock()
 	switch {
 	case ours:

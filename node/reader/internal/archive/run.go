@@ -172,7 +172,7 @@ func (a *Archive) retryTask(ctx context.Context, t task, work func(context.Conte
 func (a *Archive) Throttle(ctx context.Context) error {
 	for {
 		_, progressed := a.progress.Watch()
-		if !a.farBehind() {
+		if farBehind := a.checkBacklog(); !farBehind {
 			return nil
 		}
 		if err := errors.Join(a.fatalError(a.packer), a.fatalError(a.uploader)); err != nil {
@@ -186,7 +186,9 @@ func (a *Archive) Throttle(ctx context.Context) error {
 	}
 }
 
-func (a *Archive) farBehind() bool {
+// checkBacklog reports whether too much is waiting to be stored. If a count finds that it is not, the next count is
+// postponed.
+func (a *Archive) checkBacklog() (farBehind bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.appended < maxWaitingBlocks/10 { // check only occasionally, since counting is expensive

@@ -212,10 +212,16 @@ func (s *shelf) drop(b *cachedBundle) {
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}
-	for (s.idle.Len() > 0 && s.ctx.Err() != nil) || s.idle.Len() > idleBundles ||
-		(s.idle.Len() > 1 && s.idleSize > idleBytes) {
+	for s.hasTooManyIdle() {
 		s.discardOldest()
 	}
+}
+
+// hasTooManyIdle reports whether the oldest idle bundle must go. A closed shelf keeps none.
+func (s *shelf) hasTooManyIdle() bool {
+	closed := s.idle.Len() > 0 && s.ctx.Err() != nil
+	tooLarge := s.idle.Len() > 1 && s.idleSize > idleBytes
+	return closed || s.idle.Len() > idleBundles || tooLarge
 }
 
 func (s *shelf) removeIdle(b *cachedBundle) {
