@@ -75,8 +75,11 @@ func (c *child) status(s wire.Reader) wire.Reader {
 
 func (c *child) addArchive(s *wire.Reader) {
 	if span, _ := c.archive.Span(); span.Head.Number() != 0 {
-		s.Head, s.HeadID, s.HeadTime = span.Head.Number(), span.Head.ID.String(), wire.FormatTime(span.Head.Time)
-		s.First, s.Final = span.First, span.Final.Number()
+		s.Head = span.Head.Number()
+		s.HeadID = span.Head.ID.String()
+		s.HeadTime = wire.FormatTime(span.Head.Time)
+		s.First = span.First
+		s.Final = span.Final.Number()
 	}
 	a := c.archive.Status()
 	s.LastBundled = a.Bundled
