@@ -72,7 +72,9 @@ func shortID(id block.ID) string { return id.String()[2*len(id)-16:] }
 // Suffix sanitizes a name for use as a one-block file's suffix: Firehose's merger panics if it contains a dash.
 func Suffix(name string) string {
 	return strings.Map(func(r rune) rune {
-		if ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9') {
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		isDigit := '0' <= r && r <= '9'
+		if isLetter || isDigit {
 			return r
 		}
 		return '_'
