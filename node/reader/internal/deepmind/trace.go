@@ -111,7 +111,9 @@ func readFailure(r *unpack.Reader) (f failure) {
 func readPairs(r *unpack.Reader) []byte { return r.Take(r.Count(pairSize) * pairSize) }
 
 func (a *actionTrace) read(r *unpack.Reader) {
-	a.ordinal, a.creator, a.closestUnnotified = r.Varuint(), r.Varuint(), r.Varuint()
+	a.ordinal = r.Varuint()
+	a.creator = r.Varuint()
+	a.closestUnnotified = r.Varuint()
 	a.receipt = actionReceipt{}
 	a.hasReceipt = r.Bool()
 	if a.hasReceipt {
@@ -120,14 +122,18 @@ func (a *actionTrace) read(r *unpack.Reader) {
 			authSequences: readPairs(r), codeSequence: r.Varuint(), abiSequence: r.Varuint(),
 		}
 	}
-	a.receiver, a.action, a.contextFree = r.Name(), r.Action(), r.Bool()
+	a.receiver = r.Name()
+	a.action = r.Action()
+	a.contextFree = r.Bool()
 	r.Take(elapsedSize)
 	a.console = r.Bytes()
 	rest := r.Rest()
 	r.Digest()
 	skipBlock(r)
 	a.origin = rest[:len(rest)-r.Len()]
-	a.ramDeltas, a.failure, a.returnValue = readPairs(r), readFailure(r), r.Bytes()
+	a.ramDeltas = readPairs(r)
+	a.failure = readFailure(r)
+	a.returnValue = r.Bytes()
 }
 
 // sort puts the actions in execution order. Actions that never finished come last.
