@@ -40,6 +40,8 @@ func parseOldCursor(text string) (cursor, error) {
 	c.start = binary.BigEndian.Uint32(body[1:])
 	c.finalTime = time.UnixMilli(int64(binary.BigEndian.Uint64(body[5:])))
 	ids := body[13:]
-	c.final, c.tip, c.block = block.ID(ids), block.ID(ids[idSize:]), block.ID(ids[len(ids)-idSize:])
+	c.final = block.ID(ids)
+	c.tip = block.ID(ids[idSize:])
+	c.block = block.ID(ids[len(ids)-idSize:])
 	return c, nil
 }
