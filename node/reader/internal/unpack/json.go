@@ -35,7 +35,7 @@ func (s *scanner) expected(what string) {
 func (s *scanner) peek() byte {
 	for len(s.text) > 0 {
 		c := s.text[0]
-		if c > ' ' || (c != ' ' && c != '\t' && c != '\r' && c != '\n') {
+		if c > ' ' || !isSpace(c) {
 			return c
 		}
 		s.text = s.text[1:]
@@ -188,6 +188,12 @@ func (s *scanner) skip(depth int) {
 	}
 }
 
+func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
+
 func inNumber(c byte) bool {
-	return c-'0' <= 9 || c == '-' || c == '+' || c == '.' || c == 'e' || c == 'E'
+	switch c {
+	case '-', '+', '.', 'e', 'E':
+		return true
+	}
+	return '0' <= c && c <= '9'
 }
