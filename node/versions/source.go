@@ -74,10 +74,12 @@ func (h *Home) locate(source, tag string) (location, error) {
 		}
 		return location{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
 	case "http", "https":
+		onGitHub := strings.TrimPrefix(u.Host, "www.") == "github.com"
+		namesRepository := n == 2 || (n == 3 && parts[2] == "releases")
 		switch {
 		case u.Host == "":
 			return bad("has no host")
-		case strings.TrimPrefix(u.Host, "www.") == "github.com" && (n == 2 || (n == 3 && parts[2] == "releases")) && parts[0] != "":
+		case onGitHub && namesRepository && parts[0] != "":
 			base, err := url.Parse(h.cfg.Release)
 			if err != nil {
 				return bad("has no API")

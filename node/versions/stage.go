@@ -256,7 +256,10 @@ func (r report) throttled() report {
 	var last int64
 	text := ""
 	return func(done, total int64, t string) {
-		if t != text || done < last || (total > 0 && done >= total) || done-last >= max(total/200, 256<<10) {
+		newStep := t != text || done < last
+		finished := total > 0 && done >= total
+		advanced := done-last >= max(total/200, 256<<10)
+		if newStep || finished || advanced {
 			last = done
 			text = t
 			r(done, total, t)
