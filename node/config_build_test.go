@@ -378,11 +378,14 @@ func TestVersion(t *testing.T) {
 			t.Errorf("%q gave %v", bad, v)
 		}
 	}
-	order := []string{"v1.2.2-rc1", "v1.2.2-rc2", "v1.2.2", "v1.2.2wax01", "v1.2.2wax02", "v1.2.3-rc1", "v1.10.0"}
+	order := []string{
+		"v1.2.2-rc1", "v1.2.2-rc2", "v1.2.2-rc10", "v1.2.2", "v1.2.2wax01", "v1.2.2wax02", "v1.2.2wax9", "v1.2.2wax10",
+		"v1.2.3-rc1", "v1.10.0",
+	}
 	for i := range order[1:] {
 		a, b := must[Version](t)(ParseVersion(order[i])), must[Version](t)(ParseVersion(order[i+1]))
 		if a.Compare(b) >= 0 || b.Compare(a) <= 0 || a.String() != order[i] {
-			t.Errorf("%s and %s", a, b)
+			t.Errorf("%s against %s: got %d, and %d in reverse; want -1 and 1", a, b, a.Compare(b), b.Compare(a))
 		}
 	}
 }
