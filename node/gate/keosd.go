@@ -24,7 +24,7 @@ import (
 const (
 	keosdSignPath        = "/v1/wallet/sign_digest"
 	keosdKeysPath        = "/v1/wallet/get_public_keys"
-	maxKeosdResponseSize = 64 << 10
+	maxKeosdResponseSize = 1 << 20 // the list of a wallet with about 18,000 keys
 )
 
 // ErrKeosd is wrapped by every error about reaching a keosd.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -23,6 +24,20 @@ func newKeosd(t testing.TB, address string) *keosd.Server {
 	s.Create("bp", "PUB_R1_6FPFZqw5ahYrR9jD96yDbbDNTdKtNqRbze6oTDLntrsANgQKZu")
 	s.Start()
 	return s
+}
+
+func TestAWalletMayHoldThousandsOfKeys(t *testing.T) {
+	wallet := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(slices.Repeat([]string{devPublic}, 3000))
+	}))
+	defer wallet.Close()
+	s, err := NewKeosdSigner(t.Context(), wallet.URL, time.Minute)
+	if err != nil {
+		t.Fatalf("got %v, want a signer", err)
+	}
+	if got := s.Keys(); !slices.Equal(got, []string{devPublic}) {
+		t.Errorf("got the keys %q, want only %s", got, devPublic)
+	}
 }
 
 // TestKeosdSigner: the gate signs with the keys of a keosd, over TCP and a unix socket, while its wallet is unlocked.
