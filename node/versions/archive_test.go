@@ -84,6 +84,26 @@ func TestKinds(t *testing.T) {
 	}
 }
 
+// Folders inherit this bit on a build host, and it is never unpacked.
+func TestASetgidFolderIsUnpackedWithoutItsBit(t *testing.T) {
+	folder := tarEntry{tar.Header{Name: "bin", Mode: 0o2775, Typeflag: tar.TypeDir}, nil}
+	h := home(t)
+	if _, err := h.Stage(t.Context(), put(t, "a.tar", tarOf(t, folder, exe("bin/nodeos", nodeos("v1.2.2")))), nil); err != nil {
+		t.Fatalf("got %v, want a staged version", err)
+	}
+	v, err := h.Load("v1.2.2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	info, err := os.Stat(filepath.Dir(v.Binary))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Mode()&os.ModeSetgid != 0 {
+		t.Errorf("got the mode %v, want no setgid bit", info.Mode())
+	}
+}
+
 // TestRealDeb uses a package built by dpkg.
 func TestRealDeb(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
@@ -158,7 +178,7 @@ func TestUnsafe(t *testing.T) {
 		"tar, hard link to a link":     tarOf(t, n, sym("y", "nodeos"), hard("x", "y")),
 		"tar, hard link to what comes": tarOf(t, hard("x", "nodeos"), n),
 		"tar, setuid":                  tarOf(t, n, mode(0o4755, tar.TypeReg)),
-		"tar, setgid folder":           tarOf(t, n, mode(0o2755, tar.TypeDir)),
+		"tar, setgid":                  tarOf(t, n, mode(0o2755, tar.TypeReg)),
 		"tar, device":                  tarOf(t, n, mode(0o644, tar.TypeChar)),
 		"tar, block device":            tarOf(t, n, mode(0o644, tar.TypeBlock)),
 		"tar, fifo":                    tarOf(t, n, mode(0o644, tar.TypeFifo)),

@@ -138,7 +138,7 @@ func (t *tree) visit(e entry) error {
 	if err != nil {
 		return err
 	}
-	if e.mode&(fs.ModeSetuid|fs.ModeSetgid) != 0 {
+	if !e.mode.IsDir() && e.mode&(fs.ModeSetuid|fs.ModeSetgid) != 0 { // a folder's mode is never applied
 		return refuse("%.200q in the archive is setuid or setgid", name)
 	}
 	if name == "." {
