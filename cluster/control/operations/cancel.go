@@ -70,8 +70,8 @@ func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOper
 	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
 	step := o.Current().Name
 	head := m.headNum(s)
-	atFork := (step == fsm.StepArm || step == fsm.StepFork) && len(o.Roll.Done) == 0 &&
-		(head == 0 || head+minForkLeadBlocks > o.Roll.Upgrade.AtBlock)
+	awaitsFork := (step == fsm.StepArm || step == fsm.StepFork) && len(o.Roll.Done) == 0
+	atFork := awaitsFork && (head == 0 || head+minForkLeadBlocks > o.Roll.Upgrade.AtBlock)
 	if atFork || s.Understood(c) != nil {
 		c.EndBy = 0
 	}

@@ -128,8 +128,9 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		}
 		return tag, config, true
 	}
-	same := (tag == "" || (view.Tag == tag && view.Runs == tag)) && (config == "" || config == view.Config)
-	return tag, config, down || !same
+	sameVersion := tag == "" || (view.Tag == tag && view.Runs == tag)
+	sameConfig := config == "" || config == view.Config
+	return tag, config, down || !sameVersion || !sameConfig
 }
 
 // replace restarts the node with its new version or configuration and checks it.
@@ -377,7 +378,9 @@ func (c *rollingMember) releaseLeaseAtFork(ctx context.Context, j *stepRun) {
 func (c *rollingMember) allNodesHave(num uint32) bool {
 	s, _ := c.cluster.View()
 	for id, p := range c.cluster.Peers() {
-		if _, member := s.Members[id]; member && id != c.id && p.Alive && p.Report.Node == "running" && p.Report.Head.Num < num {
+		_, member := s.Members[id]
+		running := p.Alive && p.Report.Node == "running"
+		if member && id != c.id && running && p.Report.Head.Num < num {
 			return false
 		}
 	}

@@ -293,8 +293,10 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
 		err = fmt.Errorf("%w; its node has its previous data again", err)
-		if h := own.Watch.History; h.Kept() && !t.Auto && !t.ReplaceHistory && !errors.Is(err, errCanceled) &&
-			(t.Given || h.AllowsBackup(t.Record.Copies == fsm.CopiesSnapshot, t.Record.Of.Head)) {
+		h := own.Watch.History
+		keptLogs := h.Kept() && !t.Auto && !t.ReplaceHistory
+		fitsLogs := t.Given || h.AllowsBackup(t.Record.Copies == fsm.CopiesSnapshot, t.Record.Of.Head)
+		if keptLogs && fitsLogs && !errors.Is(err, errCanceled) {
 			err = hint.With(err, "if its logs are damaged or on a wrong fork, add --replace-history, which "+h.Loss())
 		}
 		return "", err

@@ -58,7 +58,8 @@ func (p *planView) firstToRestart(ids []string) string {
 		return ""
 	}
 	ids = slices.DeleteFunc(p.weakestFirst(ids), func(id string) bool {
-		return id == p.holder || !p.state.Members[id].MaySign() || !p.alive(id) || (!asked && !p.down(id))
+		isStandby := id != p.holder && p.state.Members[id].MaySign()
+		return !isStandby || !p.alive(id) || (!asked && !p.down(id))
 	})
 	if len(ids) == 0 {
 		return ""

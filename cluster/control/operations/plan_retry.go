@@ -21,7 +21,9 @@ const (
 )
 
 func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
-	p, tries, ended := in.plan, in.state.PlanRetries(in.plan), time.UnixMilli(last.Ended)
+	p := in.plan
+	tries := in.state.PlanRetries(p)
+	ended := time.UnixMilli(last.Ended)
 	if last.Outcome != fsm.Failed && last.Outcome != fsm.Expired {
 		return nil, ""
 	}

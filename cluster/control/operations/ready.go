@@ -19,7 +19,12 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
 		d = p.finish(fsm.Failed, reason)
 	}
-	if d.finish == nil || d.finish.Outcome != fsm.Failed || p.op.Kind == fsm.KindRestart || culprit == "" || p.roll.Fault != "" || culprit == p.holder || !p.alive(culprit) || !slices.Contains(p.roll.Done, culprit) {
+	fails := d.finish != nil && d.finish.Outcome == fsm.Failed
+	if !fails || p.op.Kind == fsm.KindRestart || p.roll.Fault != "" {
+		return d
+	}
+	wasChanged := culprit != "" && slices.Contains(p.roll.Done, culprit)
+	if !wasChanged || culprit == p.holder || !p.alive(culprit) {
 		return d
 	}
 	return p.advanceTo(fsm.StepUndo, p.limit(), reason, culprit)
@@ -66,7 +71,8 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 // needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was yielded to an
 // outside node, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
-	return p.state.Cluster.NoProducer || p.downtimeAccepted || (p.state.Yielded != nil && p.holder == "") || p.nothingToProtect()
+	yielded := p.state.Yielded != nil && p.holder == ""
+	return p.state.Cluster.NoProducer || p.downtimeAccepted || yielded || p.nothingToProtect()
 }
 
 // notProducingReason returns why production is not reliable now, or "".

@@ -30,8 +30,8 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if !keepsJitter && jitter.TooLong(p.Jitter, p.Every, p.Blocks) {
 		return p, control.Refuse(fsm.ErrPlan, "the jitter "+jitter.Rule, "lower --jitter (API: jitter)")
 	}
-	alreadyChecked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
-		old.Task.Repository == p.Task.Repository && old.Task.Downtime == p.Task.Downtime
+	samePlace := old.Task.Member == p.Task.Member && old.Task.Repository == p.Task.Repository
+	alreadyChecked := known && old.Name == p.Name && samePlace && old.Task.Downtime == p.Task.Downtime
 	if !alreadyChecked && p.Name == fsm.KindBackup && !p.Task.Downtime {
 		if cost := m.planView(s, fsm.Operation{}).costOfPlan(p.Task); cost != "" {
 			return p, control.Refuse(fsm.ErrPlan, cost, "to accept that, add --accept-downtime (API: accept_downtime)")

@@ -188,6 +188,8 @@ func (p *rollPlan) planAfterStaging() decision {
 	u := p.roll.Upgrade
 	waited := p.step.Name != fsm.StepStage
 	head := p.bestHeadNum()
+	forkIsFar := u.HardFork && head+armBlocks < u.AtBlock
+	hasOtherTrigger := (!u.HardFork && u.AtBlock != 0) || u.Feature != "" || u.Row != nil
 	switch {
 	case len(p.state.Left(p.op)) == 0:
 		return p.failWithoutMembers()
@@ -195,8 +197,7 @@ func (p *rollPlan) planAfterStaging() decision {
 		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
 	case u.HardFork && head+minForkLeadBlocks > u.AtBlock:
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
-	case !waited && u.HardFork && head+armBlocks < u.AtBlock,
-		!waited && ((!u.HardFork && u.AtBlock != 0) || u.Feature != "" || u.Row != nil):
+	case !waited && (forkIsFar || hasOtherTrigger):
 		return p.advanceTo(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {

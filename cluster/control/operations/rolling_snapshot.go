@@ -30,11 +30,12 @@ func (p *rollPlan) firstSnapshot() decision {
 func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 	var tried []string
 	for _, o := range p.state.Operations {
+		automaticHandoff := o.Handoff != nil && o.Parent == 0 && o.Actor == ""
 		switch {
 		case o.ID == p.op.ID:
 		case o.Outcome == fsm.Running && o.Disruptive():
 			return p.waitUntil(deadline+busyTimeout.Milliseconds(), fmt.Sprintf("%s %d must finish first", o.Kind, o.ID))
-		case o.Handoff != nil && o.Parent == 0 && o.Actor == "" && o.ID > p.op.ID && o.Started >= p.step.Since:
+		case automaticHandoff && o.ID > p.op.ID && o.Started >= p.step.Since:
 			tried = append(tried, o.Handoff.To)
 		}
 	}

@@ -220,15 +220,17 @@ func (p *planView) trialUpdate(id string) fsm.Command {
 	}
 	recent := p.millis()-t.Since < maxStabilityWait.Milliseconds()
 	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
-	runsChange := runs.Tag == t.Tag && runs.Config == t.Config &&
-		(reported.ChangedAt <= o.Ended || (o.Kind == fsm.KindUpgrade && recent))
+	noLaterChange := reported.ChangedAt <= o.Ended || (o.Kind == fsm.KindUpgrade && recent)
+	runsChange := runs.Tag == t.Tag && runs.Config == t.Config && noLaterChange
 	crashed := (reported.Early || t.Failed) && reported.CrashedAt > t.Since && runsChange
 	// A standby may not get to sign a window for months. By then, a crash cannot be blamed on its last change.
 	awaitsWindow := reported.Untried && trial.InSchedule(p.state) && recent
+	undecided := reported.Unproven || awaitsWindow || (t.Failed && reported.Untried)
+	changedByIt := listed && o.Kind != fsm.KindRestart && o.Roll != nil && slices.Contains(o.Roll.Done, id)
 	switch {
-	case crashed && listed && o.Kind != fsm.KindRestart && slices.Contains(o.Roll.Done, id) && o.Roll.Crashed[id] == "":
+	case crashed && changedByIt && o.Roll.Crashed[id] == "":
 		return fsm.NoteCrash{ID: o.ID, Member: id, Exit: reported.Exit}
-	case !p.alive(id) || reported.Unproven || awaitsWindow || (t.Failed && reported.Untried):
+	case !p.alive(id) || undecided:
 		return nil
 	}
 	return fsm.EndTrial{Member: id, Operation: t.Operation}

@@ -84,7 +84,9 @@ func (p *rollPlan) failing() []string {
 		}
 		for _, part := range step.Parts {
 			_, member := p.state.Members[part.Member]
-			if member && (part.Ended == 0 || part.Fault != "") && !slices.Contains(p.roll.Undone, part.Member) && !slices.Contains(p.roll.Done, part.Member) && !slices.Contains(list, part.Member) {
+			incomplete := part.Ended == 0 || part.Fault != ""
+			settled := slices.Contains(p.roll.Undone, part.Member) || slices.Contains(p.roll.Done, part.Member)
+			if member && incomplete && !settled && !slices.Contains(list, part.Member) {
 				list = append(list, part.Member)
 			}
 		}

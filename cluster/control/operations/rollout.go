@@ -99,7 +99,11 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 		if downForMaintenance(m, peers[id]) {
 			continue
 		}
-		if !ok || !m.HasNode() || !h.Runs.Auto || h.Runs.Offers == "" || h.Runs.Offers == h.Runs.Config || h.Runs.Overlaid != s.Cluster.Overlaid {
+		if !ok || !m.HasNode() || !h.Runs.Auto {
+			continue
+		}
+		offersChange := h.Runs.Offers != "" && h.Runs.Offers != h.Runs.Config
+		if !offersChange || h.Runs.Overlaid != s.Cluster.Overlaid {
 			continue
 		}
 		if postponed(s, id, h.Runs.Offers, now) || now.Before(RolloutAfter(s, id)) {
@@ -181,9 +185,11 @@ func harmedNode(o fsm.Operation) bool {
 	}
 	// A later failure may have been a hang or, before entry version 9, a crash.
 	failedLater := func(id string) bool { return passedOnce(id) && !slices.Contains(o.Roll.Done, id) }
-	return o.Outcome != fsm.Running &&
-		(o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || o.ChangeFailedBy(fsm.CauseRejected) ||
-			slices.ContainsFunc(o.Roll.Members, failedLater))
+	if o.Outcome == fsm.Running {
+		return false
+	}
+	return o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || o.ChangeFailedBy(fsm.CauseRejected) ||
+		slices.ContainsFunc(o.Roll.Members, failedLater)
 }
 
 // disrupted reports whether a disruptive operation is running.
@@ -198,10 +204,16 @@ func postponed(s *fsm.State, member, config string, now time.Time) bool {
 	if !tried || !outcomeApplies(s, last, member) {
 		return false
 	}
+	canceled := last.Outcome == fsm.Canceled || (last.Roll.Cancel && last.Outcome != fsm.Done)
+	if canceled {
+		return true
+	}
 	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
-	return last.Outcome == fsm.Canceled || (last.Roll.Cancel && last.Outcome != fsm.Done) ||
-		(len(tries) > 0 &&
-			now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutRetryDelay, maxRolloutRetryDelay, len(tries)-1))
+	if len(tries) == 0 {
+		return false
+	}
+	delay := backoff.Delay(rolloutRetryDelay, maxRolloutRetryDelay, len(tries)-1)
+	return now.Sub(time.UnixMilli(last.Ended)) < delay
 }
 
 // lastRollout returns the last rollout of a configuration to a member.
@@ -268,7 +280,9 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 			delete(c.tries, id)
 			delete(c.next, id)
 		}
-		if busy || !runsWrong(h, h.Runs) || !p.Alive || p.Report.Incarnation != s.Members[id].Incarnation || (s.Lease.Open() && s.Lease.Holder == id) {
+		present := p.Alive && p.Report.Incarnation == s.Members[id].Incarnation
+		isHolder := s.Lease.Open() && s.Lease.Holder == id
+		if busy || !runsWrong(h, h.Runs) || !present || isHolder {
 			delete(c.since, id)
 			continue
 		}

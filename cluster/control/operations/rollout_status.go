@@ -91,7 +91,9 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return RolloutStatus{State: RolloutBlocked, Reason: fmt.Sprintf(format, args...)}
 	}
 	current := runs.Overlaid == s.Cluster.Overlaid
-	switch last, tried := lastRollout(s, id, runs.Offers); {
+	last, tried := lastRollout(s, id, runs.Offers)
+	unsuccessful := tried && last.Outcome != fsm.Done
+	switch {
 	case !s.Members[id].HasNode():
 		return RolloutStatus{State: RolloutApplied}
 	case current && runs.Offers == "":
@@ -114,7 +116,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return blocked("%s is in maintenance, and its node is not running", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
-	case tried && last.Outcome != fsm.Done && outcomeApplies(s, last, id) &&
+	case unsuccessful && outcomeApplies(s, last, id) &&
 		(failedConfigMember(s) != "" || postponed(s, id, runs.Offers, p.at)):
 		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
 	case failedConfigMember(s) != "":
@@ -157,8 +159,10 @@ func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 func discardedBy(s *fsm.State) uint64 {
 	_, inHistory := overlayEvent(s, "cluster.overlay") // the only record before entry version 9
 	for _, o := range slices.Backward(s.Remembered()) {
-		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running &&
-			(inHistory || o.Roll.Discarded == s.Cluster.Overlaid) {
+		if o.Kind != fsm.KindRollout || o.Outcome == fsm.Running || o.ID >= s.Cluster.Overlaid {
+			continue
+		}
+		if o.Roll.Overlaid != 0 && (inHistory || o.Roll.Discarded == s.Cluster.Overlaid) {
 			return o.ID
 		}
 	}

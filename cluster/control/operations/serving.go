@@ -44,7 +44,8 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 	for _, other := range p.state.MemberIDs() {
 		_, stopped := p.state.Working(other)
 		peer := p.peers[other]
-		if other != id && p.alive(other) && !stopped && peer.Serves() && (anyWillDo || serving.Covers(peer, p.peers[id].Report)) {
+		inService := p.alive(other) && !stopped && peer.Serves()
+		if other != id && inService && (anyWillDo || serving.Covers(peer, p.peers[id].Report)) {
 			others = append(others, peer)
 		}
 	}
@@ -64,8 +65,8 @@ func (p *planView) acceptsLoss(id string) bool {
 	case task != nil:
 		canRunWithoutLoss := func(other string) bool {
 			m := p.state.Members[other]
-			return m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other) &&
-				!p.lacksRepository(other, task.Repository) && p.uniqueService(other) == ""
+			available := m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other)
+			return available && !p.lacksRepository(other, task.Repository) && p.uniqueService(other) == ""
 		}
 		accepted := task.Downtime || task.Plan != ""
 		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), canRunWithoutLoss))

@@ -164,7 +164,8 @@ type snapshotPlan struct {
 
 func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	settled := !own.Up.IsZero() && now.Sub(own.Up) >= min(snapshotStartDelay, own.Every)
-	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
+	possible := settled && !own.Pending && own.Problem == ""
+	return own.Every > 0 && possible && now.Sub(own.Newest) >= own.Every
 }
 
 // acceptsStandstill reports whether a member takes local chain snapshots even if no other member can cover for it.
@@ -230,8 +231,11 @@ func (p *planView) isFarBehind(id string) bool {
 // mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster has priority.
 func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 	r := p.peers[id].Report
-	return r.Fit && r.Head.Slot+maxHeadAgeSlots >= p.slot() && p.awaitedRelay(id) == "" &&
-		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
+	followsChain := r.Fit && r.Head.Slot+maxHeadAgeSlots >= p.slot()
+	if !followsChain || p.awaitedRelay(id) != "" {
+		return false
+	}
+	return p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
 // canLogTurns reports whether a member's turns can be recorded in the raft log.

@@ -374,6 +374,8 @@ func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bo
 		}
 		last = last.WindowLast()
 		gap := next - last - 1
-		return gap >= enough && now-last > margin && next-now > margin && (!early || now-last <= gap/2)
+		keepsMargin := now-last > margin && next-now > margin
+		inFirstHalf := now-last <= gap/2
+		return gap >= enough && keepsMargin && (!early || inFirstHalf)
 	}
 }
