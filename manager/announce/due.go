@@ -19,8 +19,8 @@ type plan struct {
 	list   []notification
 }
 
-// due returns all unsent notifications once it is this member's turn to send any of them.
-func (t *tracker) due(in input) []notification {
+// collectDue returns all unsent notifications once it is this member's turn to send any of them.
+func (t *tracker) collectDue(in input) []notification {
 	if in.startingUp {
 		return nil
 	}
@@ -193,9 +193,10 @@ func (p *plan) addEnds(sending bool) {
 			since = began // others may not have seen it, so senderDelay counts from its start
 		}
 		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
+		hasExplanation := partOfFailover || !a.suppressedAt.IsZero()
 		switch {
 		case a.endAdded:
-		case !logged && (causes[a] != nil || ((partOfFailover || !a.suppressedAt.IsZero()) && !p.isHolderBack(a))):
+		case !logged && (causes[a] != nil || (hasExplanation && !p.isHolderBack(a))):
 			a.Closed = true // the message about its cause is enough
 		case !isDue || (!logged && a.isTooBrief(p.in)):
 		case a.isOneOff():

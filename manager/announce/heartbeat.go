@@ -89,15 +89,34 @@ func (h *Heartbeat) Run(ctx context.Context, snapshot func() *status.Snapshot) {
 		if h.own.CompareAndSwap(nil, &lastCall{}) {
 			h.newest = time.Now().Add(startupDelay - n.HeartbeatInterval.D())
 		}
-		if h.due(s, n.HeartbeatInterval.D()) && h.allowed(s) {
-			h.send(ctx, n)
-		}
+		h.sendIfDue(ctx, n, s)
 	}
 }
 
-// due reports whether it is this member's turn to call.
-func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
+// sendIfDue calls the monitor if it is this member's turn, and the cluster is healthy.
+func (h *Heartbeat) sendIfDue(ctx context.Context, n config.Notify, s *status.Snapshot) {
 	now := time.Now()
+	interval := n.HeartbeatInterval.D()
+	h.observePeers(s, now)
+	if !h.isLate(now, interval) {
+		h.withheldAt = time.Time{}
+	}
+	if !h.isDue(now, interval) {
+		return
+	}
+	healthy, problem := heartbeatVitals(s)
+	if !healthy {
+		h.withhold(problem)
+		return
+	}
+	h.resume()
+	if time.Since(h.unhealthyAt) >= h.delay { // after an outage the members take turns, too
+		h.send(ctx, n)
+	}
+}
+
+// observePeers records the newest call of any other member, and the time given to those with lower IDs.
+func (h *Heartbeat) observePeers(s *status.Snapshot, now time.Time) {
 	delay := time.Duration(0)
 	for id, p := range s.Peers {
 		r := p.Report.Heartbeat
@@ -113,10 +132,16 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 		}
 	}
 	h.delay = delay
-	late := now.Sub(h.newest) >= interval+delay
-	if !late {
-		h.withheldAt = time.Time{}
-	}
+}
+
+// isLate reports whether the next call is overdue, although the members with lower IDs have had their turn.
+func (h *Heartbeat) isLate(now time.Time, interval time.Duration) bool {
+	return now.Sub(h.newest) >= interval+h.delay
+}
+
+// isDue reports whether it is this member's turn to call.
+func (h *Heartbeat) isDue(now time.Time, interval time.Duration) bool {
+	late := h.isLate(now, interval)
 	own := h.own.Load()
 	if own.problem == "" {
 		return late
@@ -125,30 +150,34 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 	return now.Sub(own.tried) >= interval || (late && now.Sub(own.tried) >= heartbeatRetry)
 }
 
-// allowed reports whether the cluster is producing and could report a failure, and logs when that changes.
-func (h *Heartbeat) allowed(s *status.Snapshot) bool {
-	ok, problem := s.Vitals()
+// heartbeatVitals reports whether the cluster is producing and could report a failure, and if not, why.
+func heartbeatVitals(s *status.Snapshot) (ok bool, problem string) {
+	ok, problem = s.Vitals()
 	if ok && nobodyDelivers(s.State.MemberIDs(), s.Peers) {
-		ok = false
-		problem = "no member can deliver notifications"
+		return false, "no member can deliver notifications"
 	}
-	if !ok {
-		h.unhealthyAt = time.Now()
-	}
+	return ok, problem
+}
+
+// withhold records that a due call is not made, and logs that once it has lasted.
+func (h *Heartbeat) withhold(problem string) {
+	h.unhealthyAt = time.Now()
 	switch {
-	case ok:
-		if h.logged {
-			h.log.Info("heartbeat resumed")
-		}
-		h.withheldAt = time.Time{}
-		h.logged = false
 	case h.withheldAt.IsZero():
 		h.withheldAt = time.Now()
 	case !h.logged && time.Since(h.withheldAt) >= withheldAfter:
 		h.logged = true
 		h.log.Warn("heartbeat withheld", logkey.Reason, problem)
 	}
-	return ok && time.Since(h.unhealthyAt) >= h.delay // after an outage the members take turns, too
+}
+
+// resume records that calls are no longer withheld.
+func (h *Heartbeat) resume() {
+	if h.logged {
+		h.log.Info("heartbeat resumed")
+	}
+	h.withheldAt = time.Time{}
+	h.logged = false
 }
 
 func (h *Heartbeat) send(ctx context.Context, n config.Notify) {

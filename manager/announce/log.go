@@ -46,7 +46,9 @@ func (e entry) isOpen() bool { return e.Alert != nil && !e.Unsure }
 type sentLog map[string]entry
 
 func (l sentLog) put(key string, e entry, now time.Time) {
-	e.At, e.Time, e.Tried = max(now.UnixMilli(), l[key].At+1), now, time.Time{}
+	e.At = max(now.UnixMilli(), l[key].At+1)
+	e.Time = now
+	e.Tried = time.Time{}
 	l[key] = e
 }
 

@@ -33,8 +33,9 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 	}
 	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
 		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
-	return a.Alert.Severity != wire.Critical && !alert.NeedsAction(a.Alert) &&
-		a.Began.Sub(t.failoverAt).Abs() < failoverWindow && (a.Alert.Member == t.failedMember || follows)
+	minor := a.Alert.Severity != wire.Critical && !alert.NeedsAction(a.Alert)
+	atFailover := a.Began.Sub(t.failoverAt).Abs() < failoverWindow
+	return minor && atFailover && (a.Alert.Member == t.failedMember || follows)
 }
 
 // mayPersist reports whether a sent alert may still be active although it has disappeared.
@@ -81,7 +82,8 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 		t := alert.Of(a.Code)
 		stillSilent := gone.Code == wire.AlertHolderSilent && a.Code == wire.AlertMemberDown && a.Member == gone.Member
 		ongoing := stillSilent || (t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a))
-		return ongoing || ((t.Outage || (t.Silence && !alert.Of(gone.Code).FromChain)) && alert.Explains(a, gone))
+		mayHide := t.Outage || (t.Silence && !alert.Of(gone.Code).FromChain)
+		return ongoing || (mayHide && alert.Explains(a, gone))
 	})
 }
 

@@ -102,7 +102,7 @@ func (t *tracker) update(in input) []notification {
 	}
 	t.readHistory(in)
 	t.readAlerts(in)
-	return t.due(in)
+	return t.collectDue(in)
 }
 
 func keyOf(a wire.Alert) string { return a.Code + "\x00" + alert.KeyMember(a) + "\x00" + a.Subject }
