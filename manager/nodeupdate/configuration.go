@@ -49,7 +49,9 @@ type configuration struct {
 // their versions. Comments, white space and the order of different keys do not matter, so changing them does not
 // restart any node.
 func (c configuration) hash() string {
-	c.Template, c.Overlay, c.Logging = normalizeINI(c.Template), normalizeINI(c.Overlay), compact(c.Logging)
+	c.Template = normalizeINI(c.Template)
+	c.Overlay = normalizeINI(c.Overlay)
+	c.Logging = compact(c.Logging)
 	sum := sha256.Sum256(c.encode())
 	return hex.EncodeToString(sum[:8])
 }

@@ -79,8 +79,11 @@ func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 	me := u.Config().Manager.ID
 	k := u.configs.configIndex
 	introducedIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
-	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
-		!slices.ContainsFunc(s.Remembered(), introducedIt) {
+	if _, known := u.State(); !known || !cannotStart(st) {
+		return ""
+	}
+	clusterReverted := k.Worked != k.Adopted && s.Homes[me].Config == k.Worked
+	if !clusterReverted || !slices.ContainsFunc(s.Remembered(), introducedIt) {
 		return ""
 	}
 	u.writtenWhileDown = ""

@@ -33,8 +33,12 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 // configuration.
 func (u *Updater) applyFirstOverlay() error {
 	s, known := u.State()
-	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
-		(s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != "") {
+	awaitsFirstRun := u.configs.Worked == "" && u.configs.Adopted != ""
+	if !known || !awaitsFirstRun || u.adopted.Overlay == u.configs.Overlay {
+		return nil
+	}
+	wasRolledOut := s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != ""
+	if wasRolledOut {
 		return nil
 	}
 	conf := u.adopted

@@ -40,9 +40,9 @@ func (c configuration) signingKeys(settings []string) []string {
 	return slices.Concat(settings, added)
 }
 
-// hasNewKeys reports whether the signer has gained a key since the last call. The configuration on disk then differs
-// from the node's, and is rolled out.
-func (u *Updater) hasNewKeys() bool {
+// noteSignerKeys records the signer's keys, and reports whether it has gained one since the last call. The
+// configuration on disk then differs from the node's, and is rolled out.
+func (u *Updater) noteSignerKeys() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	before := u.lastSignerKeys
@@ -55,8 +55,11 @@ func (u *Updater) hasNewKeys() bool {
 // configuration changes still wait for their rollout.
 func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	c := u.Config()
-	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto || s.Cluster.Maintenance ||
-		s.Members[c.Manager.ID].Maintenance || slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
+	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto {
+		return
+	}
+	inMaintenance := s.Cluster.Maintenance || s.Members[c.Manager.ID].Maintenance
+	if inMaintenance || slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
 		return
 	}
 	if !u.Node.Changing.TryLock() {

@@ -310,7 +310,9 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	change(&next)
 	v, _ := u.versions.Current() // returns the tag even if the version is broken
 	up := u.Config().Upgrade
-	next.Tag, next.Limit, next.Auto = v.Tag, up.StepTimeout.D(), up.Rollout == config.RolloutAuto
+	next.Tag = v.Tag
+	next.Limit = up.StepTimeout.D()
+	next.Auto = up.Rollout == config.RolloutAuto
 	next.Replaces = u.replacedByHand(v.Tag)
 	if next.Config == "" {
 		next.Config = u.configs.Adopted

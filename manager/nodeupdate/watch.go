@@ -3,6 +3,7 @@ package nodeupdate
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -34,77 +35,123 @@ type stateView interface {
 // Run watches the files and the cluster's state until ctx ends, and reports a pending rollout when the configuration on
 // disk differs from the node's.
 func (u *Updater) Run(ctx context.Context, cluster stateView) error {
-	var watching sync.WaitGroup
-	defer watching.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watching.Go(func() { u.watchStability(ctx) })
-	watching.Go(func() { u.checkReplacements(ctx) })
-	watching.Go(func() { u.guardKeys(ctx) })
-	watched := u.files()
-	changed, stop := u.watch(ctx, watched)
-	defer func() { stop() }()
+	background.Go(func() { u.watchStability(ctx) })
+	background.Go(func() { u.checkReplacements(ctx) })
+	background.Go(func() { u.guardKeys(ctx) })
+	u.watchChanges(ctx, cluster)
+	return nil
+}
+
+// watchChanges checks the configuration whenever it may have changed, until ctx ends. Most causes only restart the
+// debounce timer, so that a burst of changes is checked once.
+func (u *Updater) watchChanges(ctx context.Context, cluster stateView) {
+	files := fileWatch{log: u.Log}
+	files.start(ctx, u.configFiles())
+	defer files.stop()
 	stateTimer := time.NewTimer(clock.NextTick(stateInterval))
 	defer stateTimer.Stop()
 	debounce := time.NewTimer(debounceDelay)
 	defer debounce.Stop()
 	recheck := time.NewTicker(recheckInterval)
 	defer recheck.Stop()
+
 	caughtUp := false // whether View is current; false while the log is replayed after a restart
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-changed:
+			return
+
+		case <-files.changed:
 			debounce.Reset(debounceDelay)
+
 		case <-u.wake:
-			if files := u.files(); !slices.Equal(files, watched) {
-				stop()
-				watched = files
-				changed, stop = u.watch(ctx, watched)
-			}
+			files.switchTo(ctx, u.configFiles())
 			debounce.Reset(debounceDelay)
+
 		case <-stateTimer.C:
 			stateTimer.Reset(clock.NextTick(stateInterval))
-			u.saveVotes(voteSaveSlots)
-			s, _ := cluster.View()
-			u.startWithFallback(ctx, s)
-			caughtUp = caughtUp || cluster.Barrier(ctx) == nil
+			u.actOnAnyState(ctx, cluster)
 			if !caughtUp {
-				continue
+				caughtUp = cluster.Barrier(ctx) == nil
 			}
-			u.cluster.Store(&cluster)
-			s, _ = cluster.View()
-			if u.follow(s) || u.hasNewKeys() {
-				debounce.Reset(debounceDelay)
+			if caughtUp {
+				u.actOnCurrentState(ctx, cluster, debounce)
 			}
-			u.restartForKeys(ctx, s)
-			u.followSuppliedKeys(ctx, s)
-			u.cleanUp(s)
+
 		case <-debounce.C:
 			u.checkDiskAndChain(ctx)
+
 		case <-recheck.C:
 			if u.invalid.Load() || u.removesKeys() { // a disk, mount or registration may change while the files do not
 				u.checkDiskAndChain(ctx)
 			}
+
 		case <-u.configMapChanged:
 			u.checkDiskAndChain(ctx)
 		}
 	}
 }
 
-// watch watches files until stop is called. stop returns once all goroutines have exited.
-func (u *Updater) watch(ctx context.Context, files []string) (changed <-chan []string, stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	changed = watch.Files(ctx, u.Log, files...)
-	return changed, func() {
-		cancel()
-		for range changed { // until it is closed
-		}
+// actOnAnyState does the periodic work that must go on even if the cluster's state is out of date.
+func (u *Updater) actOnAnyState(ctx context.Context, cluster stateView) {
+	u.saveVotes(voteSaveSlots)
+	s, _ := cluster.View()
+	u.startWithFallback(ctx, s)
+}
+
+// actOnCurrentState does the periodic work that needs the cluster's current state, and makes that available to State.
+// If the configuration may have changed, it schedules a check with debounce.
+func (u *Updater) actOnCurrentState(ctx context.Context, cluster stateView, debounce *time.Timer) {
+	u.cluster.Store(&cluster)
+	s, _ := cluster.View()
+	changed := u.follow(s)
+	if !changed {
+		changed = u.noteSignerKeys()
+	}
+	if changed {
+		debounce.Reset(debounceDelay)
+	}
+	u.restartForKeys(ctx, s)
+	u.followSuppliedKeys(ctx, s)
+	u.cleanUp(s)
+}
+
+// fileWatch watches a list of files, which can be replaced. Only one goroutine may use it.
+type fileWatch struct {
+	log     *slog.Logger
+	paths   []string
+	changed <-chan []string // replaced along with paths
+	cancel  context.CancelFunc
+}
+
+func (w *fileWatch) start(ctx context.Context, paths []string) {
+	ctx, w.cancel = context.WithCancel(ctx)
+	w.paths = paths
+	w.changed = watch.Files(ctx, w.log, paths...)
+}
+
+// stop returns once all goroutines of the watch have exited.
+func (w *fileWatch) stop() {
+	w.cancel()
+	for range w.changed { // until it is closed
 	}
 }
 
-func (u *Updater) files() []string {
+// switchTo watches other files from now on, unless they are the same.
+func (w *fileWatch) switchTo(ctx context.Context, paths []string) {
+	if slices.Equal(paths, w.paths) {
+		return
+	}
+	w.stop()
+	w.start(ctx, paths)
+}
+
+// configFiles returns the files that the node's configuration is read from.
+func (u *Updater) configFiles() []string {
 	c := u.Config()
 	list := []string{loggingFile(c), filepath.Join(c.Manager.Home, finalizerkey.File)}
 	if file, _ := c.Template(); file != "" {
@@ -125,7 +172,12 @@ func (u *Updater) State() (*fsm.State, bool) {
 
 // refresh applies the current cluster state, if it is known.
 func (u *Updater) refresh() {
-	if s, ok := u.State(); ok && u.follow(s) {
+	s, known := u.State()
+	if !known {
+		return
+	}
+	changed := u.follow(s)
+	if changed {
 		u.poke()
 	}
 }
@@ -135,10 +187,16 @@ func (u *Updater) refresh() {
 func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	before, me := u.configs.configIndex, u.Config().Manager.ID
+	before := u.configs.configIndex
+	me := u.Config().Manager.ID
+	home := s.Homes[me]
 	err := u.configs.update(func(k *configIndex) {
-		k.Overlay, k.Overlaid, k.Unproven, k.Refused, k.Others = s.Cluster.Overlay, s.Cluster.Overlaid, s.Cluster.Proven != nil, s.Homes[me].Refused, othersKeys(s, me)
-		if k.Linked == "" || k.Linked != s.Homes[me].Tag { // otherwise it is what a switch by hand replaces
+		k.Overlay = s.Cluster.Overlay
+		k.Overlaid = s.Cluster.Overlaid
+		k.Unproven = s.Cluster.Proven != nil
+		k.Refused = home.Refused
+		k.Others = othersKeys(s, me)
+		if k.Linked == "" || k.Linked != home.Tag { // otherwise it is what a switch by hand replaces
 			k.Linked = u.View().Tag
 		}
 	})
@@ -146,76 +204,22 @@ func (u *Updater) follow(s *fsm.State) bool {
 		u.Log.Warn("cannot save the cluster's record of this node's configuration", logkey.Err, err)
 		return false
 	}
-	if !before.same(u.configs.configIndex) {
+	after := u.configs.configIndex
+	if !before.same(after) {
 		u.publishView(func(*operations.UpdaterView) {})
 	}
-	return before.Overlaid != u.configs.Overlaid || before.Overlay != u.configs.Overlay || !maps.Equal(before.Others, u.configs.Others)
-}
-
-// checkDisk reports the configuration on disk as pending if it is valid and differs from the node's.
-func (u *Updater) checkDisk() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	defer u.publishView(func(*operations.UpdaterView) {})
-	u.applyOverlayWhileWaiting()
-	u.rescueGeneratedKey()
-	previous := u.onDisk
-	accepted := u.overlaid
-	u.overlaid = u.configs.Overlaid
-	v, _ := u.version("") // a broken version is not the configuration's fault
-	local, b, err := u.read(u.configs.Overlay, u.adopted, v)
-	if u.configs.Adopted == "" { // adoptFirstConfig will adopt it
-		u.report("", "")
-		if err != nil {
-			u.reportNotStarted(err)
-		}
-		return
-	}
-	prefix := rejectedPrefix
-	cause := fsm.Cause("")
-	if err == nil {
-		if err = u.configs.checkKeys(b.BLSKeys); err != nil && local.hash() == u.configs.Adopted {
-			prefix = notStartedPrefix
-			cause = fsm.CauseNodeNotStarted
-		}
-	}
-	if err == nil {
-		err = u.checkRemovedKeys(local)
-	}
-	if err == nil {
-		err = u.checkFolders(local, u.currentVersion())
-	}
-	if err == nil {
-		u.supplied.offered = b.BLSKeys
-		u.onDisk, err = u.configs.put(local)
-		err = errors.Join(err, u.saveConfigMap())
-	}
-	if err != nil {
-		u.onDisk = ""
-		if u.adopted.Overlay != u.configs.Overlay { // do not report the overlay as applied
-			u.overlaid = accepted
-		}
-		u.report(cause, prefix+reason(err))
-		return
-	}
-	u.report("", u.supplied.problem)
-	switch u.onDisk {
-	case previous, u.configs.Adopted:
-	case u.configs.Refused:
-		u.Log.Warn("new configuration failed before", "config", u.onDisk)
-	default:
-		u.needsCleanup.Store(true)
-		if u.Node.Supervisor != nil && failsToStart(u.Node.Supervisor.Status()) {
-			u.writtenWhileDown = u.onDisk
-		}
-		u.Log.Info("new configuration found", "config", u.onDisk, "runs", u.configs.Adopted)
-	}
+	overlayChanged := before.Overlaid != after.Overlaid || before.Overlay != after.Overlay
+	return overlayChanged || !maps.Equal(before.Others, after.Others)
 }
 
 // cleanUp removes unused downloaded versions and configurations, but only after new ones were added, and only while no
 // operation may need them.
 func (u *Updater) cleanUp(s *fsm.State) {
-	if slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) || !u.needsCleanup.Swap(false) {
+	if slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling) {
+		return
+	}
+	needed := u.needsCleanup.Swap(false)
+	if !needed {
 		return
 	}
 	u.mu.Lock()
@@ -227,7 +231,8 @@ func (u *Updater) cleanUp(s *fsm.State) {
 	if len(removed) > 0 {
 		u.Log.Info("old versions removed", "versions", strings.Join(removed, " "))
 	}
-	if err = errors.Join(err, retainErr); err != nil {
+	err = errors.Join(err, retainErr)
+	if err != nil {
 		u.Log.Warn("cannot remove old versions or configurations", logkey.Err, err)
 	}
 }

@@ -20,8 +20,8 @@ var _ = register(
 		world: "a second node votes with our key just when the chain has no quorum",
 	},
 	mutant{
-		name: "updater: offers a configuration without the key", guard: keyStays, file: "manager/nodeupdate/watch.go",
-		edits: []string{"err = u.checkRemovedKeys(local)", "_ = u.checkRemovedKeys(local)"},
+		name: "updater: offers a configuration without the key", guard: keyStays, file: "manager/nodeupdate/ondisk.go",
+		edits: []string{"u.checkRemovedKeys(local); err != nil", "u.checkRemovedKeys(local); false && err != nil"},
 		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
 		world: "a new nodeos.ini ends our vote",
 	},
