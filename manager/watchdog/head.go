@@ -103,8 +103,10 @@ func (d *headWatcher) plan(l headSample) action {
 		timeout = stuckRestartDelay
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
-	mayHelp := l.stuck || (d.tries >= minReconnects && !l.forked && (!l.pruned || !l.isStranded()))
-	if stalled >= timeout && mayHelp && !l.holder && !l.otherOperation && d.restarts.mayRequest(l.now) {
+	needsRestore := l.forked || (l.pruned && l.isStranded())
+	mayHelp := l.stuck || (d.tries >= minReconnects && !needsRestore)
+	mayStop := !l.holder && !l.otherOperation
+	if stalled >= timeout && mayHelp && mayStop && d.restarts.mayRequest(l.now) {
 		return restart
 	}
 	if l.stuck || (d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(stallThreshold, maxReconnectDelay, d.tries)) {
@@ -122,8 +124,8 @@ const haltAlertDelay = 30 * time.Minute
 // halted chain is not the node's fault, so no action is taken.
 func (l headSample) haltedFor() time.Duration {
 	age := l.now.Sub(time.UnixMilli(l.head.UnixMilli()))
-	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute ||
-		age < haltAlertDelay {
+	observed := !l.since.IsZero() && l.head != 0 && l.now.Sub(l.since) >= time.Minute
+	if !observed || l.others > l.head || age < haltAlertDelay {
 		return 0
 	}
 	return age

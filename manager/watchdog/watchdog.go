@@ -205,8 +205,9 @@ func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 	_, halted := s.Halted(w.ID)
 	_, fork := s.HardFork()
 	o, working := s.Working(w.ID)
-	l.busy = m.Maintenance || halted || fork || (working && o.Kind != fsm.KindRestart) || w.Node.Shooting() ||
-		peers[w.ID].Report.Working
+	inOperation := fork || (working && o.Kind != fsm.KindRestart)
+	outOfService := m.Maintenance || halted || inOperation
+	l.busy = outOfService || w.Node.Shooting() || peers[w.ID].Report.Working
 	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
 	active := func(o fsm.Operation) bool { return !opstep.Of(o.Current().Name).Waits } // an upgrade may wait for weeks
 	l.otherOperation = slices.ContainsFunc(s.RunningOperations(), active) || s.Cluster.Maintenance
@@ -278,8 +279,14 @@ func (w *Watchdog) watchSpace(ctx context.Context) {
 	}
 	d := w.duty(s)
 	// Large deletions keep the disk busy, which must not affect a holder that is about to produce.
-	if (!d.free && !d.neverFree) || ((d.free || d.alone) && w.reclaim(rooms)) {
+	if !d.free && !d.neverFree {
 		return
+	}
+	if d.free || d.alone {
+		reclaimed := w.reclaim(rooms)
+		if reclaimed {
+			return
+		}
 	}
 	if d.holder && !w.Now().Before(w.nextHandoff) {
 		w.handOver(ctx)
