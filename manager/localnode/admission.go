@@ -46,10 +46,12 @@ func (n *Node) followAdmission(ctx context.Context) {
 		digest, err := n.readAdmission(ctx, program.Args)
 		if err == nil {
 			failures = 0
-		} else if failures++; failures >= maxAdmissionFailures {
-			digest = []byte(admission.Unreadable)
 		} else {
-			continue
+			failures++
+			if failures < maxAdmissionFailures {
+				continue
+			}
+			digest = []byte(admission.Unreadable)
 		}
 		if failures == maxAdmissionFailures {
 			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)

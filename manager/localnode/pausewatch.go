@@ -95,7 +95,8 @@ func votesAreLate(v *node.View) bool {
 
 // warn logs that an order has reversed somebody else's.
 func (w *pauseWatch) warn(log *slog.Logger, paused bool, now time.Time) {
-	if !w.mayWarn(paused, now) {
+	claimed := w.claimWarning(paused, now)
+	if !claimed {
 		return
 	}
 	const reason = "only the lease decides which node produces: turn off failover scripts, and use roundtable handoff or yield"
@@ -107,8 +108,8 @@ func (w *pauseWatch) warn(log *slog.Logger, paused bool, now time.Time) {
 	}
 }
 
-// mayWarn reports whether the interval since the last such warning has passed, and then starts the next one.
-func (w *pauseWatch) mayWarn(paused bool, now time.Time) bool {
+// claimWarning starts the next interval between such warnings if the last one has passed, and reports whether it did.
+func (w *pauseWatch) claimWarning(paused bool, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now.Sub(w.warnedAt[paused]) < reversalLogInterval {
