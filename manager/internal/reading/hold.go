@@ -61,7 +61,8 @@ type resyncPlanner struct {
 	next time.Time // earliest time to restart; zero if no restart is needed
 }
 
-func (r *resyncPlanner) due(child childState, state node.State, now time.Time) bool {
+// advance updates the time of the next restart, and reports whether to restart the node now.
+func (r *resyncPlanner) advance(child childState, state node.State, now time.Time) bool {
 	switch {
 	case !child.last.NeedsNodeRestart:
 		r.next = time.Time{}

@@ -61,7 +61,7 @@ func TestResync(t *testing.T) {
 		{resyncDelay, lost, node.StateRunning, true},
 	} {
 		now = now.Add(step.after)
-		if got := r.due(childState{last: step.last, lastReport: now}, step.node, now); got != step.want {
+		if got := r.advance(childState{last: step.last, lastReport: now}, step.node, now); got != step.want {
 			t.Errorf("step %d: %t", i, got)
 		}
 	}

@@ -79,7 +79,8 @@ func (r *Reading) Run(ctx context.Context, n Node) {
 		if r.cfg.Settings().Reader.Console {
 			r.consoleOverflow.Store(console.observe(r.child.Load().last.Head, time.Now(), r.cfg.NodeLog))
 		}
-		if resync.due(r.child.Load(), n.Status().State, time.Now()) {
+		restartNow := resync.advance(r.child.Load(), n.Status().State, time.Now())
+		if restartNow {
 			r.cfg.Log.Warn("deep-mind lines were lost: restarting the node, which then prints its ABIs again")
 			n.Cycle()
 		}
@@ -132,7 +133,10 @@ func (r *Reading) Status() wire.Reader {
 	if r.consoleOverflow.Load() {
 		s.Advice = wire.AdviceNoConsole
 	}
-	s.Member, s.Restarts, s.Held, s.Replaying = c.Manager.ID, child.restarts, r.hold.Load().cause, r.replaying.Load()
+	s.Member = c.Manager.ID
+	s.Restarts = child.restarts
+	s.Held = r.hold.Load().cause
+	s.Replaying = r.replaying.Load()
 	s.StartBlock, s.StopBlock = blockNumber(c.Reader.StartBlock), blockNumber(c.Reader.StopBlock)
 	return s
 }

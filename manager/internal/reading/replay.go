@@ -61,7 +61,8 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 		p.limit = in.limit
 		p.notBefore = time.Time{}
 	}
-	if len(p.gaps) == 0 || in.state == nil || in.held || in.node != node.StateRunning || in.now.Before(p.notBefore) {
+	nodeRuns := !in.held && in.node == node.StateRunning
+	if len(p.gaps) == 0 || in.state == nil || !nodeRuns || in.now.Before(p.notBefore) {
 		return nil
 	}
 	wait := storeFillDelay

@@ -146,7 +146,10 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 	for s, id := range l.lost {
 		// Block lines are discarded all the time, so their gap is reported only on the page where they resume.
 		reportable := !s.aboutBlocks || (id <= page.Next && slices.Contains(wanted, "info"))
-		page.Gap = page.Gap || (fromSource(s.source) && q.After > 0 && id > q.After && reportable)
+		unread := q.After > 0 && id > q.After
+		if fromSource(s.source) && unread && reportable {
+			page.Gap = true
+		}
 	}
 	return page
 }
