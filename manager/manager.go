@@ -86,7 +86,9 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 		stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
 	m.recentLog = support.NewLog(m.config)
 	o.Log = slog.New(redact.Handler(m.recentLog.Handler(o.Log.Handler())))
-	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
+	m.log = o.Log
+	m.stack.log = o.Log
+	m.stopSaving = func() {}
 	m.reload = newConfigReloader(c, m.applyLive, m.checkNodeConfig, m.raiseAlarm, o.Log)
 	support.HideSecrets(m.config)
 	defer func() {
@@ -307,7 +309,9 @@ func (m *manager) openControl(context.Context) (err error) {
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.holdHook(),
 	}
 	if m.local != nil {
-		conf.Node, conf.Gate, conf.Repositories = m.local.Node, m.local.ControlGate(), m.local.backup.Repositories
+		conf.Node = m.local.Node
+		conf.Gate = m.local.ControlGate()
+		conf.Repositories = m.local.backup.Repositories
 		conf.Stability = m.local.update.Stability
 		if conf.Finalizer, err = localnode.OpenFinalizer(c.Finalizer, m.local.Client); err != nil {
 			return err

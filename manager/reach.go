@@ -67,7 +67,10 @@ func (m *manager) unreachableMembers(ctx context.Context, failures map[string]in
 	for _, id := range s.MemberIDs() {
 		if id == m.cfg.Manager.ID || (m.cluster.Peers()[id].Alive && m.cluster.Reaches(ctx, id)) {
 			delete(failures, id)
-		} else if failures[id]++; failures[id] > 1 {
+			continue
+		}
+		failures[id]++
+		if failures[id] > 1 {
 			ids = append(ids, id)
 		}
 	}
@@ -147,9 +150,11 @@ func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
 	for id, p := range m.cluster.Peers() {
 		address := s.Members[id].P2P
 		configured := func(peer string) bool { return !strings.Contains(peer, ":trx") && names.Same(peer, address) }
-		if id == m.cfg.Manager.ID || address == "" || !p.Alive || p.Report.Node != "running" ||
-			!serving.OnChain(s.Cluster.ChainID, p.Report.Chain) ||
-			slices.Contains(links.Members, id) || slices.ContainsFunc(m.local.update.Peers(), configured) {
+		if id == m.cfg.Manager.ID || address == "" {
+			continue
+		}
+		runsOnChain := p.Alive && p.Report.Node == "running" && serving.OnChain(s.Cluster.ChainID, p.Report.Chain)
+		if !runsOnChain || slices.Contains(links.Members, id) || slices.ContainsFunc(m.local.update.Peers(), configured) {
 			continue
 		}
 		if err := m.local.Client.Connect(ctx, address); err != nil {

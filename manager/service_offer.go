@@ -31,7 +31,9 @@ func (r *offerReader) read(
 	}
 	if st.State != r.state || time.Since(r.readAt) >= every {
 		n := nodehistory.Of(c.Node.ConfigDir, setup.DataDir, setup.Settings())
-		r.state, r.readAt, r.fromFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
+		r.state = st.State
+		r.readAt = time.Now()
+		r.fromFiles = offer.OfNode(n.Settings, c.Node.HTTP)
 		r.fromFiles.FirstHistory = n.FirstBlock()
 	}
 	o := r.fromFiles
