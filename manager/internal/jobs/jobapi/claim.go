@@ -93,12 +93,23 @@ func parseClaim(r *api.Request) (claimant, error) {
 	return c, nil
 }
 
-// poll returns nil if no work arrived in time, or if the server is stopping.
+// longPoll is a claim that waits for work.
+type longPoll struct {
+	server   *server
+	claimant claimant
+	wait     time.Duration // how long the worker is willing to wait
+
+	began      time.Time
+	leaderSeen time.Time // when there last was a leader, or else began
+	renewed    time.Time // when this poll last renewed the worker's record; zero if it has not
+}
+
+// poll returns nil if no work arrived in time, or if the server is stopping. Each round needs a leader, then a current
+// record of the worker, and only then looks for work.
 func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Work, error) {
 	ctx := r.Context()
 	began := time.Now()
-	leaderSeen := began
-	renewed := time.Time{}
+	p := &longPoll{server: s, claimant: c, wait: wait, began: began, leaderSeen: began}
 	for ctx.Err() == nil {
 		state, changed := s.cluster.View()
 		if err := r.Recheck(); err != nil {
@@ -107,54 +118,100 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		if work := c.alreadyClaimed(state); work != nil {
 			return work, nil
 		}
-		leader, _ := s.cluster.Leader()
-		if leader != "" {
-			leaderSeen = time.Now()
-		}
-		var retryAfter time.Duration
-		switch _, _, busy := state.WorkOf(c.Name); {
-		case leader == "" && (time.Since(leaderSeen) >= leaderTimeout || time.Since(began) >= wait+electionGrace):
-			return nil, &cluster.NoLeaderError{} // without a leader, we cannot tell whether there is work
-		case leader == "":
-			_ = clock.Sleep(ctx, electionGrace/10) // the loop checks ctx
-			continue
-		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewInterval):
-			// Renewals are rate-limited, or two processes with the same name would overwrite each other's record
-			// forever.
-			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {
+
+		if leader, _ := s.cluster.Leader(); leader == "" {
+			if err := p.pauseForLeader(ctx); err != nil {
 				return nil, err
 			}
-			renewed = time.Now()
 			continue
-		case !busy && c.registered(state):
-			var start *fsm.StartAttempt
-			start, retryAfter = schedule.Claimable(state, c.Name, s.now())
-			if start == nil {
-				break
-			}
-			if work, err := s.start(ctx, c, *start); work != nil || err != nil {
-				return work, err
-			}
-			_ = clock.Sleep(ctx, raceRetryDelay) // another worker was faster; the loop checks ctx
-			retryAfter = raceRetryDelay
 		}
-		left := wait - time.Since(began)
-		if retryAfter > 0 && time.Since(began)+retryAfter < turnTimeout {
-			left = max(left, retryAfter)
+		p.leaderSeen = time.Now()
+
+		if p.needsRenewal(state) {
+			if err := p.renew(ctx); err != nil {
+				return nil, err
+			}
+			continue
 		}
-		if left <= 0 {
+
+		work, retryAfter, err := p.takeWork(ctx, state)
+		if work != nil || err != nil {
+			return work, err
+		}
+		pause := p.nextPause(retryAfter)
+		if pause <= 0 {
 			break
-		}
-		if retryAfter > 0 {
-			left = min(left, retryAfter)
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(min(left, recheckInterval)):
+		case <-time.After(pause):
 		}
 	}
 	return nil, nil //nolint:nilnil // having no work is not an error
+}
+
+// pauseForLeader gives an election a moment, or fails if it has taken too long. Without a leader, we cannot tell whether
+// there is work.
+func (p *longPoll) pauseForLeader(ctx context.Context) error {
+	if time.Since(p.leaderSeen) >= leaderTimeout || time.Since(p.began) >= p.wait+electionGrace {
+		return &cluster.NoLeaderError{}
+	}
+	_ = clock.Sleep(ctx, electionGrace/10) // poll checks ctx
+	return nil
+}
+
+// needsRenewal reports whether the worker's record should be written now. Renewals are rate-limited, or two processes
+// with the same name would overwrite each other's record forever.
+func (p *longPoll) needsRenewal(state *fsm.State) bool {
+	if !p.claimant.stale(state, p.server.now()) {
+		return false
+	}
+	return p.renewed.IsZero() || time.Since(p.renewed) >= renewInterval
+}
+
+func (p *longPoll) renew(ctx context.Context) error {
+	if _, err := p.server.control.Change(ctx, p.claimant.PutWorker, ""); err != nil {
+		return err
+	}
+	p.renewed = time.Now()
+	return nil
+}
+
+// takeWork starts an attempt for the worker, if one is ready and it is the worker's turn. Otherwise retryAfter is when
+// trying again may succeed without a change of the state, or 0.
+func (p *longPoll) takeWork(
+	ctx context.Context, state *fsm.State,
+) (work *wire.Work, retryAfter time.Duration, err error) {
+	c := p.claimant
+	_, _, busy := state.WorkOf(c.Name)
+	if busy || !c.registered(state) {
+		return nil, 0, nil
+	}
+	start, retryAfter := schedule.Claimable(state, c.Name, p.server.now())
+	if start == nil {
+		return nil, retryAfter, nil
+	}
+	work, err = p.server.start(ctx, c, *start)
+	if work != nil || err != nil {
+		return work, 0, err
+	}
+	_ = clock.Sleep(ctx, raceRetryDelay) // another worker was faster; poll checks ctx
+	return nil, raceRetryDelay, nil
+}
+
+// nextPause returns the longest wait before the next round. If it is not positive, the poll is over.
+func (p *longPoll) nextPause(retryAfter time.Duration) time.Duration {
+	elapsed := time.Since(p.began)
+	left := p.wait - elapsed
+	switch {
+	case retryAfter <= 0:
+		return min(left, recheckInterval)
+	case elapsed+retryAfter < turnTimeout: // even if the worker's own wait is shorter
+		return min(retryAfter, recheckInterval)
+	default:
+		return min(left, retryAfter, recheckInterval)
+	}
 }
 
 // start proposes an attempt and returns its work, or nil if the proposal lost a race.
@@ -162,16 +219,16 @@ func (s *server) start(ctx context.Context, c claimant, start fsm.StartAttempt) 
 	start.On.Incarnation = c.key
 	index, err := s.control.Change(ctx, start, "")
 	state := s.state()
-	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
-		if state.Index < index {
-			return nil, cluster.ErrLagging
-		}
-		if index != 0 { // it was rejected when applied; the state now shows why
-			err = nil
-		}
+	_, refused := errors.AsType[*fsm.Refusal](err)
+	if refused && state.Index < index {
+		return nil, cluster.ErrLagging
 	}
-	if p, running := state.Jobs[start.ID].PieceOf(index); running {
-		return workOf(state.Jobs[start.ID], p), nil
+	job := state.Jobs[start.ID]
+	if piece, running := job.PieceOf(index); running {
+		return workOf(job, piece), nil
+	}
+	if refused && index != 0 {
+		return nil, nil //nolint:nilnil // it was rejected when applied, and the state now shows why
 	}
 	return nil, err
 }
@@ -182,14 +239,21 @@ func (c claimant) registered(state *fsm.State) bool {
 	return w.Actor == c.actor && slices.Equal(w.Can, c.Can)
 }
 
+// stale reports whether the worker's record is missing, different or old.
 func (c claimant) stale(state *fsm.State, now time.Time) bool {
-	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewInterval
+	seen := time.UnixMilli(state.Workers[c.Name].Seen)
+	return !c.registered(state) || now.Sub(seen).Abs() >= renewInterval
 }
 
 // alreadyClaimed returns the work claimed by an earlier request with the same key, unless that work has begun.
 func (c claimant) alreadyClaimed(state *fsm.State) *wire.Work {
 	j, p, busy := state.WorkOf(c.Name)
-	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {
+	if !busy || !c.registered(state) {
+		return nil
+	}
+	sameKey := c.key != "" && p.Attempt.On.Incarnation == c.key
+	begun := p.Attempt.Order != 0
+	if !sameKey || begun {
 		return nil
 	}
 	return workOf(j, p)
