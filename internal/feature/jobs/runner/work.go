@@ -39,7 +39,9 @@ func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 		}
 	}
 	if trigger.Kind == fsm.TriggerRemoval {
-		w.Firing, w.Space, w.Remove = 0, 0, expiredItem(job)
+		w.Firing = 0
+		w.Space = 0
+		w.Remove = expiredItem(job)
 	}
 	return w
 }
