@@ -1,7 +1,7 @@
 // Package schedule decides when and where jobs run. The planner (plan*.go) is a pure function of the replicated state,
 // the members' reports and the time, so any member can explain a job. The leader's loop (leader.go) proposes its
-// decisions, and ends attempts that have stopped reporting (watch.go). A "firing" is one run of a job. The rules are in
-// docs/design/jobs.md.
+// decisions, and ends attempts that have stopped reporting (watch.go). A "firing" is one run of a job. The rules, and
+// their tags such as [J1], are in docs/design/jobs.md.
 package schedule
 
 import "time"

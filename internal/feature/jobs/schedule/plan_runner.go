@@ -92,8 +92,13 @@ func MayRun(s *fsm.State, j fsm.Job, id string) bool {
 // a missing or rejected key. The report does not identify the job.
 func MayLackFiles(j fsm.Job, p health.Peer) bool {
 	r := p.Report.Reach
-	return j.Spec.Member == "" && r != nil && (r.Settings.Of(sharedconf.JobFiles) == sharedconf.Missing ||
-		(j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused))
+	if j.Spec.Member != "" || r == nil {
+		return false
+	}
+	if r.Settings.Of(sharedconf.JobFiles) == sharedconf.Missing {
+		return true
+	}
+	return j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused
 }
 
 // whyBarred returns why a job's definition keeps a member from running it, or "".
@@ -137,8 +142,9 @@ func (l *planner) notHeardFrom(id string) bool { return l.peers[id].Seen.Before(
 // whyUnavailable returns why a member's manager cannot take an attempt, regardless of its node's state; "" if it can.
 func (l *planner) whyUnavailable(id string) string {
 	p := l.peers[id]
-	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.notHeardFrom(id) || p.Report.Leaving ||
-		p.Report.Incarnation != l.state.Members[id].Incarnation {
+	silent := !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.notHeardFrom(id)
+	otherProcess := p.Report.Incarnation != l.state.Members[id].Incarnation
+	if silent || p.Report.Leaving || otherProcess {
 		return id + " is not alive"
 	}
 	return ""
