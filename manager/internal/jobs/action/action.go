@@ -6,7 +6,7 @@
 //
 // A node without a block log forgets a block when it becomes irreversible, so its blocks are cached in advance
 // (recent.go). A run that may already have happened in a lost raft log signs nothing until the chain or the operator
-// rules out a duplicate (proof.go).
+// rules out a duplicate (proof.go). Tags such as [J6] name the rules in docs/design/jobs.md.
 package action
 
 import (

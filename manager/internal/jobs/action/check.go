@@ -58,7 +58,9 @@ func (s *Sender) keys(ctx context.Context, job fsm.JobSpec) (keys []*k1.PrivateK
 	}
 	for _, a := range job.Actions() {
 		for _, signer := range a.Signers() {
-			a.Actor, a.Permission, a.KeyFile = signer.Actor, signer.Permission, spec.Path(s.cfg.Dir, signer.KeyFile)
+			a.Actor = signer.Actor
+			a.Permission = signer.Permission
+			a.KeyFile = spec.Path(s.cfg.Dir, signer.KeyFile)
 			key, err := Authorize(ctx, s.cfg.Node, a, blockKeys)
 			if err != nil {
 				return nil, err

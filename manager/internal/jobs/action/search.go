@@ -51,7 +51,10 @@ func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
 	next := *s
 	lib := seen.LIBNum
 	var failure error
-	for n := 0; failure == nil && n < searchBatch && next.searched < lib && !next.found && !next.expired(); n++ {
+	for n := 0; n < searchBatch && failure == nil; n++ {
+		if next.searched >= lib || next.found || next.expired() {
+			break
+		}
 		num := next.searched + 1
 		failure = next.read(ctx, num)
 		if num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
