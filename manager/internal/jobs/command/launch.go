@@ -43,7 +43,9 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		return err
 	}
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // stopped with SIGTERM instead
-	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
+	cmd.Args[0] = "roundtable"
+	cmd.Env = []string{"GOMAXPROCS=1"}
+	cmd.Dir = "/"
 	cmd.Stdin = bytes.NewReader(request)
 	cmd.WaitDelay = pipeDrainTimeout
 	cmd.Stdout = recoveringWriter{ctx, &out.stdout}
