@@ -135,7 +135,9 @@ func (j job) checkProgress() {
 	if j.snapshot.Leaderless() || j.isUnresolved() || j.InDoubt() {
 		return
 	}
-	s, id, o := j.snapshot, j.Spec.ID, j.scheduleStatus()
+	s := j.snapshot
+	id := j.Spec.ID
+	o := j.scheduleStatus()
 	missed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts == 0 })
 	postponed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts > 0 })
 	_, lib := schedule.Head(s.State, s.Peers, s.Now)
