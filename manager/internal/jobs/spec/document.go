@@ -103,10 +103,14 @@ func (d *document) line(key string, repeat int) int {
 		} else {
 			section = name
 		}
-		if e.Kind == unstable.ArrayTable && strings.HasPrefix(key+".", name) {
+		if !strings.HasPrefix(key+".", name) {
+			continue
+		}
+		if e.Kind == unstable.ArrayTable {
 			repeats++
 		}
-		if (repeat == 0 || repeats == 0 || repeats == repeat) && len(name) > longest && strings.HasPrefix(key+".", name) {
+		inWantedSection := repeat == 0 || repeats == 0 || repeats == repeat
+		if inWantedSection && len(name) > longest {
 			line = p.Shape(last).Start.Line
 			longest = len(name)
 		}

@@ -30,8 +30,13 @@ type fileContent struct {
 }
 
 func (r fileContent) same(other fileContent) bool {
-	return bytes.Equal(r.text, other.text) && r.modified.Equal(other.modified) &&
-		(r.err == nil) == (other.err == nil) && (r.err == nil || *r.err == *other.err)
+	if !bytes.Equal(r.text, other.text) || !r.modified.Equal(other.modified) {
+		return false
+	}
+	if r.err == nil || other.err == nil {
+		return r.err == nil && other.err == nil
+	}
+	return *r.err == *other.err
 }
 
 // listing is the result of one folder scan.

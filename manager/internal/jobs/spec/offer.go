@@ -37,7 +37,13 @@ func (f *Files) syncToCluster(ctx context.Context) int {
 			r.faults = append(r.faults, fault.fault())
 		}
 	}
-	if f.mayPropose() {
+	state := f.state()
+	notYet := state.Understood(fsm.PutJobHost{})
+	switch {
+	case !f.hasCaughtUp(state):
+	case notYet != nil:
+		f.logWaiting(notYet)
+	default:
 		r.withdrawFiles(ctx)
 		for _, id := range slices.Sorted(maps.Keys(f.usable)) {
 			r.putJob(ctx, f.usable[id])
@@ -61,18 +67,20 @@ func (f *Files) state() *fsm.State {
 	return state
 }
 
-func (f *Files) mayPropose() bool {
-	state := f.state()
-	if self, member := state.Members[f.cfg.Member]; !member || self.Incarnation != f.cfg.Incarnation {
-		return false
+// hasCaughtUp reports whether the state lists this process as the member.
+func (f *Files) hasCaughtUp(state *fsm.State) bool {
+	self, member := state.Members[f.cfg.Member]
+	return member && self.Incarnation == f.cfg.Incarnation
+}
+
+// logWaiting says once why the files are not proposed yet.
+func (f *Files) logWaiting(reason error) {
+	if len(f.usable) == 0 || f.waiting {
+		return
 	}
-	err := state.Understood(fsm.PutJobHost{})
-	if err != nil && len(f.usable) > 0 && !f.waiting {
-		f.waiting = true
-		f.cfg.Log.Warn("job files wait until every member is upgraded",
-			logkey.Reason, err.Error(), "hint", fsm.ErrNotYet.Hint)
-	}
-	return err == nil
+	f.waiting = true
+	f.cfg.Log.Warn("job files wait until every member is upgraded",
+		logkey.Reason, reason.Error(), "hint", fsm.ErrNotYet.Hint)
 }
 
 func (r *syncRound) propose(ctx context.Context, cmd fsm.Command) {
