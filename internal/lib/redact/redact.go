@@ -27,7 +27,8 @@ const (
 // Patterns for secrets whose values a member cannot know. Capture groups are preserved.
 var (
 	credentials = regexp.MustCompile(strings.Join([]string{
-		`(rti?1_[0-9A-Za-z]+_|rtj1_)[\w+/=.-]+`,
+		`\b(rti?1_[0-9A-Za-z]+_|rtj1_)[\w+/=.-]+`,
+		`(rti?1_[a-z2-7]{8}_)[a-z2-7]{20,}|(rtj1_)[\w+/=.-]{40,}`, // within a word, only a long one is a token
 		`(AGE-SECRET-KEY-)[\w-]+`,
 		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
@@ -49,7 +50,7 @@ func hideCredentials(text string) string {
 	if !slices.ContainsFunc(credentialMarks, func(mark string) bool { return strings.Contains(text, mark) }) {
 		return text
 	}
-	return credentials.ReplaceAllString(text, "${1}${2}${3}${4}${5}"+Hidden)
+	return credentials.ReplaceAllString(text, "${1}${2}${3}${4}${5}${6}${7}"+Hidden)
 }
 
 func hideLogins(text string) string {
@@ -67,6 +68,20 @@ func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+
 
 // Keys hides private keys and tokens.
 func Keys(text string) string { return hideCredentials(NodeLine(text)) }
+
+// wholeKey matches a complete private key, token or wallet password, and nothing that merely resembles one.
+var wholeKey = regexp.MustCompile(strings.Join([]string{
+	`rti?1_[a-z2-7]{8}_[a-z2-7]{32}`,
+	`rtj1_[\w+/=.-]{40,}`,
+	`AGE-SECRET-KEY-[\w-]{40,}`,
+	`-----BEGIN [A-Z ]*PRIVATE KEY-----`,
+	`\bPW5[1-9A-HJ-NP-Za-km-z]{50}\b`,
+	`PVT_[A-Z0-9]{2,3}_[\w+/=-]{40,}`,
+	`\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
+}, "|"))
+
+// HasKey reports whether text contains a private key or a token. It is for data, which Keys would damage.
+func HasKey(text string) bool { return wholeKey.MatchString(text) }
 
 // Forms hides anything that looks like a secret: private keys, tokens, and the logins and queries of URLs.
 func Forms(text string) string {
