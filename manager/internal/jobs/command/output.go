@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"roundtable/internal/lib/redact"
 )
 
 const (
@@ -103,6 +105,7 @@ type lineWriter struct {
 	onLine    func(line []byte, truncated bool) error
 	line      []byte
 	truncated bool
+	inPEMKey  bool // the previous line began or continued a private key
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
@@ -136,7 +139,22 @@ func (w *lineWriter) split(p []byte) uint64 {
 	return w.size
 }
 
+var (
+	pemKeyStart = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----\s*$`)
+	pemKeyBody  = regexp.MustCompile(`^\s*[A-Za-z0-9+/=]+\s*$`)
+)
+
+// hidePEMKey replaces a line of a PEM key's body. Redaction sees one line at a time, and would not recognize it.
+func (w *lineWriter) hidePEMKey() {
+	if w.inPEMKey && pemKeyBody.Match(w.line) {
+		w.line = append(w.line[:0], redact.Hidden...)
+		return
+	}
+	w.inPEMKey = pemKeyStart.Match(w.line)
+}
+
 func (w *lineWriter) endLine() {
+	w.hidePEMKey()
 	_, _ = io.WriteString(w.log, string(w.line)+"\n") // the log never fails
 	if deniedPattern.Match(w.line) {
 		w.denial = string(bytes.TrimSpace(w.line))

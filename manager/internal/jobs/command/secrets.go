@@ -2,9 +2,7 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -53,18 +51,36 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-// secretsInValue returns value and the possible secrets within it, or nil if it is a path on this host. On error the
-// value counts as a secret.
+// partsOf returns value and the possible secrets within it. Placeholders refer to them by position, so the result for
+// a value must never change.
+func partsOf(value string) []string { return append([]string{value}, secrets.InText(value)...) }
+
+// secretsInValue returns the parts of value, or nil if it is a path or a store's address.
 func secretsInValue(value string) []string {
-	if path, _, _ := strings.Cut(value, ":"); filepath.IsAbs(path) {
-		if ownMounts().ShareOf(path) != "" {
-			return nil
-		}
-		if _, err := os.Stat(path); err == nil {
-			return nil
-		}
+	if isPath(value) || slices.Contains(secrets.NamesInStore(value), value) {
+		return nil
 	}
-	return append([]string{value}, secrets.InText(value)...)
+	return partsOf(value)
+}
+
+// simplePath matches an absolute path of ordinary names. It captures the top folder.
+var simplePath = regexp.MustCompile(`^(/[\w.-]+)[\w./-]*$`)
+
+// isPath reports whether value is a path on this host, or a list that begins with one. A job may create the path later,
+// so an existing top folder is enough. On error it returns false, so the value stays hidden.
+func isPath(value string) bool {
+	path, _, _ := strings.Cut(value, ":")
+	if !filepath.IsAbs(path) {
+		return false
+	}
+	if ownMounts().ShareOf(path) != "" {
+		return true
+	}
+	if match := simplePath.FindStringSubmatch(path); match != nil {
+		path = match[1]
+	}
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // Redacting wraps inner to redact the command's and the member's secrets from its output, reports and result. Jobs
@@ -102,7 +118,8 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 		own.Learn(secretsInValue(value))
 	}
 	for _, path := range job.Command.Read {
-		own.Learn(secrets.InPrivateFiles(path, r.isJob, secrets.InAnyFormat))
+		values := secrets.InPrivateFiles(path, r.isJob, secrets.InAnyFormat)
+		own.Learn(slices.DeleteFunc(values, isPath))
 	}
 	hide := func(text string) string { return redact.Text(own.Redact(text)) }
 	names := newPlaceholders(job.Command.Env)
@@ -111,7 +128,11 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	a.Log = redactedLines{a.Log, hide}
 	a.Report = func(w wire.WorkReport) error {
 		w.Message, w.Error = hide(w.Message), hide(w.Error)
-		return report(names.replace(w))
+		w = names.replace(w)
+		if containsKey(w) {
+			return errKeyInReport
+		}
+		return report(w)
 	}
 	result := r.inner.Execute(ctx, a)
 	text := hide(result.Text)
@@ -128,52 +149,4 @@ type redactedLines struct {
 func (w redactedLines) Write(lines []byte) (int, error) {
 	_, err := io.WriteString(w.Writer, w.hide(string(lines)))
 	return len(lines), err
-}
-
-// placeholders replace a command's environment values in its saved state and item locations. The program needs those
-// values back, so a secret cannot just be dropped. Instead, the cluster stores ***NAME***, or ***NAME.2*** for part of
-// the value, and the member that runs the next attempt substitutes its own value.
-type placeholders struct{ hide, show *strings.Replacer }
-
-// nonSecretPattern matches a name, a number, or a URL made of only a host and such names. These stay readable.
-var nonSecretPattern = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a-z_-]{0,20})*)$`)
-
-func newPlaceholders(env map[string]string) placeholders {
-	names := map[string]string{}
-	values := map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		password := secrets.InURL(env[name], false)
-		for i, part := range secretsInValue(env[name]) {
-			certain := secrets.IsSecretName(name) || slices.Contains(password, part)
-			if len(part) < redact.MinSecret || names[part] != "" || (nonSecretPattern.MatchString(part) && !certain) {
-				continue
-			}
-			placeholder := redact.Hidden + strings.TrimSuffix(fmt.Sprintf("%s.%d", name, i), ".0") + redact.Hidden
-			names[part], values[placeholder] = placeholder, part
-		}
-	}
-	return placeholders{
-		hide: redact.Replacer(names, func(part string) string { return names[part] }),
-		show: redact.Replacer(values, func(placeholder string) string { return values[placeholder] }),
-	}
-}
-
-func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
-	hide := func(text string) string { return redact.Keys(p.hide.Replace(text)) }
-	w.State = []byte(redact.JSON(string(w.State), hide))
-	w.Items = slices.Clone(w.Items)
-	for i := range w.Items {
-		w.Items[i].Place = hide(w.Items[i].Place)
-	}
-	return w
-}
-
-// fill restores the values of a request's placeholders.
-func (p placeholders) fill(w wire.Work) wire.Work {
-	w.State = []byte(redact.JSON(string(w.State), p.show.Replace))
-	if w.Remove != nil {
-		w.Remove = new(*w.Remove)
-		w.Remove.Place = p.show.Replace(w.Remove.Place)
-	}
-	return w
 }

@@ -90,3 +90,104 @@ func TestNamesAndPathsStayReadableInReports(t *testing.T) {
 		t.Errorf("the state is %s, and the items are %+v", w.State, w.Items)
 	}
 }
+
+// reportPlace is a script that reports its argument as an item's place and as its state.
+const reportPlace = `printf '{"state":"%s","items":[{"place":"%s"}]}\n' "$1" "$1"`
+
+func TestAPlaceWithoutASecretIsStoredUnchanged(t *testing.T) {
+	for name, c := range map[string]struct{ value, place string }{
+		"a name that contains rt1_":     {"", "/srv/export/part1_2027_01.csv"},
+		"a name that begins with rt1_":  {"", "s3://bucket/rt1_wax_daily/2027-01-04.json"},
+		"a name that contains KEY:":     {"", "redis://cache/LAST_KEY:7"},
+		"another chain's address":       {"", "5Hq8vWz3mKpXn7Ry2TbUcJd4FgLsAe6NhVo9PiQxZw1M"},
+		"a folder that is not made yet": {"/usr/Snapshots2027", "/usr/Snapshots2027/1.bin"},
+		"a relative folder":             {"snapshots/wax-2027", "snapshots/wax-2027/1.bin"},
+		"a bucket":                      {"s3://wax2snapshots/Y2026", "s3://wax2snapshots/Y2026/1.bin"},
+		"a web site":                    {"https://files.invalid/wax/2026", "https://files.invalid/wax/2026/1.bin"},
+		"another host":                  {"backup@nas:/srv/wax", "backup@nas:/srv/wax/1.bin"},
+		"an rclone remote":              {"remote:wax-snapshots/v8", "remote:wax-snapshots/v8/1.bin"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.command.Env = map[string]string{"DEST": c.value}
+			expect(t, r.shell(t.Context(), reportPlace, c.place), fsm.EndFinal, "")
+			got := r.reports[0]
+			if got.Items[0].Place != c.place || string(got.State) != `"`+c.place+`"` {
+				t.Errorf("got the place %s and the state %s, want %s", got.Items[0].Place, got.State, c.place)
+			}
+		})
+	}
+}
+
+func TestASimpleSecretIsNotStored(t *testing.T) {
+	for _, c := range []struct{ name, value, secret string }{
+		{"PASSPHRASE", "swordfish", "swordfish"},
+		{"PIN", "83749201", "83749201"},
+		{"SECRET", "/swordfish/again", "swordfish"},
+		{"LOGIN", "indexer:swordfish", "swordfish"},
+		{"DB", "host=db password=swordfish", "swordfish"},
+		{"DB", "postgres://indexer:swordfish@db/blocks", "swordfish"},
+		{"SEED", "swordfish ability able about", "swordfish"},
+	} {
+		r := newRig(t)
+		r.command.Env = map[string]string{c.name: c.value}
+		expect(t, r.shell(t.Context(), reportPlace, c.value), fsm.EndFinal, "")
+		if got := string(r.reports[0].State) + r.reports[0].Items[0].Place; strings.Contains(got, c.secret) {
+			t.Errorf("%s=%s: got %s, want it without %s", c.name, c.value, got, c.secret)
+		}
+	}
+}
+
+func TestAnItemKeepsItsHostAndGetsTheNewPassword(t *testing.T) {
+	const before = "sftp://wax:" + planted + "@old.invalid/snapshots"
+	stored := newPlaceholders(map[string]string{"DEST": before}).
+		replace(wire.WorkReport{Items: []wire.WorkItem{{Place: before + "/1.bin"}}})
+	got := newPlaceholders(map[string]string{"DEST": "sftp://wax:rotated4712@new.invalid/snapshots"}).
+		fill(wire.Work{Remove: &stored.Items[0]})
+	if want := "sftp://wax:rotated4712@old.invalid/snapshots/1.bin"; got.Remove.Place != want {
+		t.Errorf("got %s, want %s", got.Remove.Place, want)
+	}
+}
+
+func TestThePlaceholdersOfOlderVersionsAreFilledIn(t *testing.T) {
+	dir := t.TempDir()
+	got := newPlaceholders(map[string]string{"OUT": dir, "DEST": "s3://wax-snapshots/2026"}).
+		fill(wire.Work{State: []byte(`["***OUT***/1","***DEST***/2"]`)})
+	if want := `["` + dir + `/1","s3://wax-snapshots/2026/2"]`; string(got.State) != want {
+		t.Errorf("got %s, want %s", got.State, want)
+	}
+}
+
+func TestAReportWithAKeyIsRefused(t *testing.T) {
+	token := "rt1_aaaaaaaa_" + strings.Repeat("b", 32)
+	for _, key := range []string{token, "PVT_K1_" + strings.Repeat("c", 50), "5K" + strings.Repeat("d", 49)} {
+		for _, report := range []string{`{"state":{"k":"%s"}}`, `{"items":[{"place":"db/%s"}]}`} {
+			r := newRig(t)
+			got := r.shell(t.Context(), `printf "$1" "$2"`, report, key)
+			expect(t, got, fsm.EndError, "contains a private key or a token")
+			if len(r.reports) != 0 {
+				t.Errorf("got the reports %+v, want none", r.reports)
+			}
+		}
+	}
+}
+
+func TestPathsStayReadableInOutput(t *testing.T) {
+	r := newRig(t)
+	file := r.file(t, "etc/bot.toml", "dir = '/usr/not-made-yet/cache'\n")
+	must(t, os.Chmod(file, 0o600))
+	r.command.Read = []string{file}
+	r.command.Env = map[string]string{"OUT": "/usr/not-made-yet/out", "DEST": "s3://wax-snapshots/2026"}
+	const want = "/usr/not-made-yet/cache /usr/not-made-yet/out s3://wax-snapshots/2026/part1_2027_01.csv"
+	expect(t, r.shell(t.Context(), `echo "$1" >&2; exit 1`, want), fsm.EndError, want)
+}
+
+func TestTheBodyOfAnUnknownPEMKeyIsHidden(t *testing.T) {
+	r := newRig(t)
+	got := r.shell(t.Context(), `printf '%s\n' "$@" >&2; exit 1`,
+		"-----BEGIN EC PRIVATE KEY-----", "MHcC"+planted, planted+"+/==", "-----END EC PRIVATE KEY-----", "failed")
+	expect(t, got, fsm.EndError, "failed")
+	if all := got.Text + r.log.String(); strings.Contains(all, planted) {
+		t.Errorf("got %q, want it without the key", all)
+	}
+}
