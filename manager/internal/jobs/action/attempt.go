@@ -19,7 +19,10 @@ import (
 	"roundtable/node/tx"
 )
 
-var errReplaced = errors.New("the attempt is no longer running")
+var (
+	errReplaced = errors.New("the attempt is no longer running")
+	errNoFile   = errors.New("no member has the job's file any more")
+)
 
 // run is the state of one attempt.
 type run struct {
@@ -66,9 +69,14 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 			return inclusion{}, laterError{err}
 		}
 	}
-	if job, err = r.job(); err == nil {
-		job, err = r.markMayRepeat(ctx, job)
+	job, err = r.job()
+	if err != nil {
+		return inclusion{}, err
 	}
+	if job.Orphaned() { // the leader cancels the run
+		return inclusion{}, laterError{errNoFile}
+	}
+	job, err = r.markMayRepeat(ctx, job)
 	if err == nil && job.NeedsProof() {
 		err = r.ruleOutDuplicate(ctx, job)
 	}

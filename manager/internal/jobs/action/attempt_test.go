@@ -333,3 +333,26 @@ func TestDataFromAProgram(t *testing.T) {
 		}, func(s *fsm.JobSpec) { s.HasProgram, s.Action.Data = true, "" })
 	}
 }
+
+func TestAStoppedJobDoesNotReplaceItsExpiredTransaction(t *testing.T) {
+	for name, stop := range map[string]fsm.Command{
+		"disabled":       fsm.SetJob{ID: "pay", Disabled: true},
+		"without a file": fsm.WithdrawJobFile{ID: "pay"},
+	} {
+		inWorld(t, name, func(t *testing.T, w *world) {
+			w.deaf = true
+			interrupted, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			w.attempt(interrupted)
+			must(t, w.apply(stop))
+			time.Sleep(2 * txLifetime)
+			w.deaf = false
+
+			w.sender.Execute(t.Context(), w.start("pay"))
+			w.wantEffects(0)
+			if firing := w.job().Firing; firing != nil && firing.Tx != nil {
+				t.Errorf("got the transaction %s, want none", firing.Tx.ID)
+			}
+		})
+	}
+}

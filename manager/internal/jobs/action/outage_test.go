@@ -1,10 +1,12 @@
 package action
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/node"
 )
 
 // restart records a new process of the only member, and the outage if the entry version has that.
@@ -108,4 +110,55 @@ func TestAReloadWithoutABlockLog(t *testing.T) {
 			w.want(c.want, "")
 		})
 	}
+}
+
+// forkedNode lost its peers after the block "last". Since then it has produced a block of its own, at "resumed".
+type forkedNode struct {
+	*world
+	last    uint32
+	resumed node.Time
+}
+
+func (n forkedNode) Info(ctx context.Context) (node.Info, error) {
+	info, err := n.world.Info(ctx)
+	info.HeadNum = n.last + 1
+	info.HeadID = blockID(info.HeadNum)
+	info.HeadTime = n.resumed
+	info.LIBNum = n.last - n.lag
+	info.LIBID = blockID(info.LIBNum)
+	info.LIBTime = node.Time{Time: n.timeOf(info.LIBNum)}
+	return info, err
+}
+
+func (n forkedNode) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+	if num > n.last {
+		return node.BlockInfo{Num: num, Time: n.resumed}, nil
+	}
+	return n.world.BlockInfo(ctx, num)
+}
+
+func TestAReversibleForkWithoutBlocksInTheSpanProvesNothing(t *testing.T) {
+	inWorld(t, "after a recovery", func(t *testing.T, w *world) {
+		w.restart(fsm.EntryVersion)
+		put := fsm.PutJob{Spec: w.job().Spec, Due: time.Now().Add(time.Minute).UnixMilli(), File: &fsm.JobFile{Digest: "2"}}
+		put.Spec.When.Every = 86_400_000
+		must(t, w.apply(put))
+		w.produce()
+		forked := forkedNode{world: w, last: w.head()}
+		time.Sleep(6 * time.Minute)
+		w.state = w.state.Recovered(fsm.Recovery{By: "m1", At: time.Now().UnixMilli()})
+		w.fireBySchedule()
+		time.Sleep(time.Minute)
+		w.produce()
+		forked.resumed = node.Time{Time: w.timeOf(w.head())}
+		w.sender = New(Config{Node: forked, Cluster: w, Dir: w.sender.cfg.Dir})
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		w.attempt(ctx)
+		w.wantEffects(0)
+		if !w.job().NeedsProof() {
+			t.Error("got a cleared run, want one that still needs proof")
+		}
+	})
 }

@@ -91,12 +91,11 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubtReason string, 
 		span, err := r.span(ctx, job, info)
 		last = min(last, lastPossibleBlock(info, span.Until))
 		span.Last = min(span.Last, last)
-		switch {
-		case err != nil:
+		if err != nil {
 			return "", err
-		case span.First > span.Last:
-			return "", nil
-		case span.Last-span.First >= maxProofBlocks:
+		}
+		// An empty span is no proof either until a later block is irreversible: the node may be on a fork of its own.
+		if span.First <= span.Last && span.Last-span.First >= maxProofBlocks {
 			return "that period has too many blocks to search", nil
 		}
 		for num := max(span.First, final+1); num <= min(span.Last, info.HeadNum); num++ {
