@@ -98,7 +98,8 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 // an earlier run was succeeding on its first attempt do not count: such overlap is normal without Savanna.
 func (l *planner) countMissedRuns(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
-	when, last := j.Spec.When, lastResult(j)
+	when := j.Spec.When
+	last := lastAttempted(j) // one wait can cause several skips
 	overlap := last.Ended > since && l.millis()-last.Ended < maxLaterPause && last.Attempts == 1 && last.Block != 0
 	switch {
 	case j.Spec.Kind != fsm.JobAction, overlap:

@@ -29,3 +29,16 @@ func TestAWaitDisplacesFirings(t *testing.T) {
 		}
 	}
 }
+
+func TestASkipDoesNotHideThatRunsWaitedForFinality(t *testing.T) {
+	const minute, due = 60_000, 1_800_000_000_000
+	l := &planner{at: time.UnixMilli(due + 2*minute)}
+	j := fsm.Job{Spec: fsm.JobSpec{Kind: fsm.JobAction, When: fsm.JobSchedule{Every: minute}}, Due: due}
+	j.Results = []fsm.JobResult{
+		{Outcome: fsm.JobDone, Ended: l.millis(), Attempts: 1, Block: 9},
+		{Outcome: fsm.JobSkipped, Ended: l.millis()},
+	}
+	if got := l.countMissedRuns(j, due, l.millis(), true); got != 0 {
+		t.Errorf("got %d displaced firings, want 0", got)
+	}
+}

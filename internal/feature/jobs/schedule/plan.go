@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"roundtable/chain"
@@ -109,6 +110,16 @@ func lastResult(j fsm.Job) fsm.JobResult {
 		return fsm.JobResult{}
 	}
 	return j.Results[len(j.Results)-1]
+}
+
+// lastAttempted returns the latest result of a run that had an attempt, or the zero value.
+func lastAttempted(j fsm.Job) fsm.JobResult {
+	for _, r := range slices.Backward(j.Results) {
+		if r.Attempts > 0 {
+			return r
+		}
+	}
+	return fsm.JobResult{}
 }
 
 func newFire(j fsm.Job) fsm.FireJob {
@@ -235,7 +246,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	d := l.start(j, fire, since, 0)
 	if skip {
 		why := "nothing could start it in time"
-		if last := lastResult(j); last.Ended > since && last.Attempts > 0 {
+		if last := lastAttempted(j); last.Ended > since {
 			why = fmt.Sprintf("firing %d was still running", last.Firing)
 		}
 		if fire.MayRepeat(j) {
