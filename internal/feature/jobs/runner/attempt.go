@@ -203,27 +203,38 @@ func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 	return err
 }
 
-// reportUntilDone sends reports and heartbeats until the work is done. A refused report stops the work.
+// reportUntilDone sends reports and heartbeats until the work is done. A refused report fails the attempt, but does not
+// stop the work, which may be halfway through a change.
 func (a *attempt) reportUntilDone(ctx context.Context, done <-chan Result, stop context.CancelCauseFunc) Result {
 	tick := time.NewTimer(reportInterval)
 	defer tick.Stop()
+	var refused error
 	for sent := time.Now(); ; tick.Reset(reportInterval) {
 		select {
 		case result := <-done:
+			if refused != nil {
+				return Failed(refused)
+			}
 			return result
 		case <-tick.C:
 		}
-		if a.pending.empty() && time.Since(sent) < schedule.Heartbeat {
+		isHeartbeat := a.pending.empty()
+		if isHeartbeat && time.Since(sent) < schedule.Heartbeat {
 			continue
 		}
 		sent = time.Now()
 		r, _ := a.pending.take()
-		if err := a.commit(ctx, r); err != nil {
+		err := a.commit(ctx, r)
+		if err == nil {
+			continue
+		}
+		a.pending.discard() // a later cursor must not skip past the refused report
+		if isHeartbeat || errors.Is(err, errGone) {
 			stop(err)
 			<-done
-			a.pending.drop() // a later cursor must not skip past the refused report
 			return Failed(err)
 		}
+		refused = err
 	}
 }
 

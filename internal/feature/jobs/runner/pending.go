@@ -17,6 +17,7 @@ type pendingReport struct {
 	latest       fsm.ReportAttempt // the newest value of each field; take removes the Items it returns
 	dirty        bool
 	stateChanged bool // take has not returned latest.State yet
+	discarding   bool // add still notices progress, but keeps nothing for take
 }
 
 func newPending(job fsm.Job, piece fsm.Piece) *pendingReport {
@@ -46,6 +47,10 @@ func (p *pendingReport) add(r fsm.ReportAttempt) (progress bool, err error) {
 	l.Items = append(l.Items, r.Items...)
 	l.State = cmp.Or(r.State, l.State)
 	l.Text = cmp.Or(r.Text, l.Text)
+	if p.discarding {
+		p.dirty = false
+		l.Items = nil
+	}
 	return progress, nil
 }
 
@@ -77,11 +82,13 @@ func (p *pendingReport) take() (r fsm.ReportAttempt, all bool) {
 	return r, true
 }
 
-// drop discards whatever take has not returned yet.
-func (p *pendingReport) drop() {
+// discard drops whatever take has not returned yet, and all later reports.
+func (p *pendingReport) discard() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dirty = false
+	p.discarding = true
+	p.latest.Items = nil
 }
 
 func (p *pendingReport) message() string {

@@ -229,15 +229,18 @@ func TestAWrongReportFailsTheAttempt(t *testing.T) {
 	}
 }
 
-func TestARefusedReportStopsTheWork(t *testing.T) {
+func TestWorkRunsToItsEndAfterARefusedReportAndThenFails(t *testing.T) {
 	work := func(ctx context.Context, a Attempt) Result {
 		_ = a.Report(wire.WorkReport{State: json.RawMessage(`1`)})
-		<-ctx.Done()
+		time.Sleep(2 * schedule.MemberPatience)
+		if ctx.Err() != nil {
+			t.Errorf("got %v, want the work to go on", context.Cause(ctx))
+		}
 		return finalUnless(a.Report(wire.WorkReport{Cursor: 100}))
 	}
 	bubble(t, func(s *fsm.JobSpec) { withRange(s); s.Range.Parallel = 2 }, work, func(r *rig) {
 		r.fire()
-		r.pass(2 * time.Second)
+		r.pass(2*schedule.MemberPatience + time.Second)
 		if r.expect(fsm.JobFailed, "cannot keep a state"); r.job().Cursor != 0 {
 			r.t.Errorf("the cursor is at %d", r.job().Cursor)
 		}
