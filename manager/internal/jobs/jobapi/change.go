@@ -84,6 +84,13 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	if job.Kind != fsm.JobAction {
 		return nil
 	}
+	if job.Member != "" && !s.state().Members[job.Member].TakesTransactions() {
+		return &wire.Error{
+			Status: http.StatusBadRequest, Code: fsm.ErrJob.Rule,
+			Message: job.Member + " cannot run an action: it is a witness or a reader",
+			Hint:    `remove "member", or name a member whose node takes transactions`,
+		}
+	}
 	if s.Check == nil {
 		return s.uncheckedError("it has no node")
 	}

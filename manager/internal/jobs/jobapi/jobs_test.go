@@ -38,6 +38,7 @@ func TestAddRefuses(t *testing.T) {
 		"a program":         {"a", "[command]\nrun = [\"true\"]", nil, 400, "job.program"},
 		"a bad key":         {"a", "evry = \"1h\"\n[worker]", nil, 400, "job.invalid"},
 		"an unknown member": {"a", "member = \"z\"\n" + claimJob, nil, 404, "member.unknown"},
+		"for a witness":     {"a", "member = \"w\"\n" + claimJob, nil, 400, "job.invalid"},
 		"a failed check":    {"a", claimJob, errors.New("no link"), 400, wire.CodeJobCheck},
 		"a silent node":     {"a", claimJob, silent, 503, wire.CodeJobUnchecked},
 		"on a witness":      {"w", claimJob, nil, 503, wire.CodeJobUnchecked},
