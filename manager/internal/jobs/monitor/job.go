@@ -201,8 +201,11 @@ func (j job) checkDropped() {
 		listed += d.Count
 	}
 	cause := "its queue was full"
-	if j.Counts.Dropped == 0 {
+	switch {
+	case j.Counts.Dropped == 0:
 		cause = "it could not run them in time"
+	case listed > j.Counts.Dropped: // the state does not say which came last
+		cause += ", or it could not run them in time"
 	}
 	d := j.add(wire.AlertJobEventsDropped, "job %s has dropped runs", j.Spec.ID).
 		Detail(": %s; %d so far, the last %s ago", cause, max(listed, j.Counts.Dropped), ageText(j.snapshot, j.DroppedAt)).
