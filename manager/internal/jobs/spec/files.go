@@ -9,12 +9,14 @@ import (
 
 	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/feature/chaintime"
 )
 
 const (
 	scanInterval = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may still parse.
 	scansToAccept = 2
+	scansAtStart  = 1
 	// A file counts as invalid or missing only after this many scans. Meanwhile its last good version stays in use.
 	scansToReject = 5
 )
@@ -59,7 +61,8 @@ type Files struct {
 
 type version struct {
 	job      Job
-	modified time.Time
+	modified time.Time // no later than when the file was accepted
+	undated  bool      // see fileState
 }
 
 // fileState is a file's latest content, which may still be changing.
@@ -71,6 +74,8 @@ type fileState struct {
 	refusal *Error // why the cluster state rejects the job
 	scans   int    // consecutive scans with this content
 	missing int    // consecutive scans without the file
+	// undated means that the file had a future mtime when the manager started, so it may be of any age.
+	undated bool
 }
 
 // NewFiles reads the folder once, so that Lookup works immediately. It does not use the cluster yet.
@@ -79,7 +84,7 @@ func NewFiles(cfg Config) *Files {
 		cfg: cfg, usable: map[string]version{}, listed: map[string]Job{}, seen: map[string]*fileState{},
 		mtimes: map[string]time.Time{},
 	}
-	f.scan(1)
+	f.scan(scansAtStart)
 	return f
 }
 
@@ -150,6 +155,7 @@ func (f *Files) observeFile(name string, r fileContent, accept int) {
 		s.problem = r.err
 		s.refusal = nil
 		s.scans = 0
+		s.undated = accept == scansAtStart && time.Until(r.modified) > chaintime.Tolerance
 		if r.err == nil {
 			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
 		}
@@ -165,7 +171,7 @@ func (f *Files) observeFile(name string, r fileContent, accept int) {
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.usable[id] = version{s.job, modified}
+		f.usable[id] = version{job: s.job, modified: modified, undated: s.undated}
 	case s.problem != nil && s.scans == scansToReject:
 		s.fault = s.problem
 		f.drop(id)

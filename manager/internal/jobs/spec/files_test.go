@@ -481,6 +481,22 @@ func TestAChangeWaitsForTheFiring(t *testing.T) {
 	})
 }
 
+func TestAFileFromTheFutureDoesNotWinBackAtARestart(t *testing.T) {
+	inGroup(t, func(g *group, a, b *member) {
+		a.write("x.toml", every("1m"))
+		a.date("x.toml", time.Now().AddDate(1, 0, 0))
+		g.settle()
+		b.write("x.toml", every("2m"))
+		g.settle()
+		a.stop()
+		a.start()
+		g.settle()
+		if got := g.job("x").Spec.When.Every; got != 120_000 {
+			g.t.Errorf("got an interval of %d ms, want the later edit's 120000", got)
+		}
+	})
+}
+
 func TestFilesWaitForOlderMembers(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		setVersion := func(v uint32) {

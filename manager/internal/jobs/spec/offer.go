@@ -145,7 +145,9 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 
 // isFromTheFuture reports whether a clock that was ahead has dated the file. Such a file is the newest when it is first
 // offered, but never wins back against a later change.
-func (v version) isFromTheFuture() bool { return time.Until(v.modified) > chaintime.Tolerance }
+func (v version) isFromTheFuture() bool {
+	return v.undated || time.Until(v.modified) > chaintime.Tolerance
+}
 
 var errSuperseded = errors.New("it is older than the version that was last in effect")
 
