@@ -115,12 +115,13 @@ func (p *envParser) value() (string, error) {
 		}
 		c := p.rest[0]
 		length := 1
+		isBlank := c == ' ' || c == '\t'
 		switch {
 		case c == quote:
 			quote = 0
 		case quote == '\'':
 			b.WriteByte(c)
-		case quote == 0 && (c == ' ' || c == '\t' || (c == ';' && separator.MatchString(p.rest))):
+		case quote == 0 && (isBlank || (c == ';' && separator.MatchString(p.rest))):
 			return b.String(), nil
 		case quote == 0 && (c == '\'' || c == '"'):
 			quote = c

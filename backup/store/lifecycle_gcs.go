@@ -73,12 +73,12 @@ func (b *gcsBucket) expiries(ctx context.Context) ([]lifecycleRule, error) {
 func (r gcsRule) expiries(name string) (rules []lifecycleRule) {
 	c := r.Condition
 	noncurrent := !value(c.IsLive) && (c.IsLive != nil || c.DaysSinceNoncurrentTime != nil)
-	selective := c.NumNewerVersions > 0 || c.DaysSinceCustomTime != nil ||
-		c.CreatedBefore != "" || c.CustomTimeBefore != "" || c.NoncurrentTimeBefore != "" ||
-		len(c.MatchesSuffix) > 0 || len(c.MatchesStorageClass) > 0
+	byCustomTime := c.DaysSinceCustomTime != nil || c.CustomTimeBefore != ""
+	byDate := c.CreatedBefore != "" || c.NoncurrentTimeBefore != ""
+	byKind := len(c.MatchesSuffix) > 0 || len(c.MatchesStorageClass) > 0
+	selective := c.NumNewerVersions > 0 || byCustomTime || byDate || byKind
 	// A current object has no newer version, and our objects have no custom time.
-	current := !noncurrent && c.NumNewerVersions == 0 && c.NoncurrentTimeBefore == "" &&
-		c.DaysSinceCustomTime == nil && c.CustomTimeBefore == ""
+	current := !noncurrent && c.NumNewerVersions == 0 && c.NoncurrentTimeBefore == "" && !byCustomTime
 	var danger string
 	switch deletes := r.Action.Type == "Delete"; {
 	case current && deletes:
