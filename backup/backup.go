@@ -85,7 +85,11 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 		return nil, err
 	}
 	w.sources = slices.DeleteFunc(w.sources, func(f *sourceFile) bool {
-		return src.Ahead && !f.Dir && ((f.class != appendOnly && f.class != archive) || f.Shift.whole(f.Size) == 0)
+		if !src.Ahead || f.Dir {
+			return false
+		}
+		isLog := f.class == appendOnly || f.class == archive
+		return !isLog || f.Shift.whole(f.Size) == 0
 	})
 	if !src.Ahead && !slices.ContainsFunc(w.sources, func(f *sourceFile) bool { return !f.Dir }) {
 		return nil, fmt.Errorf("%w: no file in %s", ErrSource, src.Dir)

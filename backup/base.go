@@ -173,7 +173,8 @@ func matches(bases []*base, f *sourceFile) []match {
 			continue
 		}
 		of := b.byPath[f.Path]
-		if i := b.byInode[f.Inode]; i != nil && i != of && f.class == archive && (of == nil || of.Inode != f.Inode) {
+		foundByPath := of != nil && of.Inode == f.Inode
+		if i := b.byInode[f.Inode]; i != nil && i != of && f.class == archive && !foundByPath {
 			of = i // it was renamed when the log was rotated
 		}
 		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
@@ -188,9 +189,10 @@ func matches(bases []*base, f *sourceFile) []match {
 			continue
 		}
 		sameInode := b.local && of.Inode == f.Inode && f.Inode != 0
+		isLog := f.class == appendOnly || f.class == archive
 		all = append(all, match{
 			base: b, file: of,
-			grown: sameInode && (f.class == appendOnly || f.class == archive) && f.Size >= of.Size && f.MTime >= of.MTime,
+			grown: sameInode && isLog && f.Size >= of.Size && f.MTime >= of.MTime,
 			same:  sameInode && f.class != state && !b.m.Ahead && sameMetadata(of, &f.file),
 		})
 	}

@@ -214,7 +214,10 @@ func (c *check) table(ctx context.Context, i int, cache bool) ([]entry, error) {
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
 	segmentRefs := make([]segmentRef, 0, n)
 	err := c.entries(ctx, func(p segmentRef) error {
-		if p.hole() || p.pack < from || p.pack >= to || (c.want != nil && !c.want(c.m.Packs[p.pack])) {
+		if p.hole() || p.pack < from || p.pack >= to {
+			return nil
+		}
+		if c.want != nil && !c.want(c.m.Packs[p.pack]) {
 			return nil
 		}
 		skip--

@@ -105,7 +105,9 @@ func (m *manifest) check() error {
 			}
 			continue
 		}
-		if f.Size < 0 || f.Size > maxSize || f.Shift < minShift || f.Shift > maxShift || f.First != next {
+		validSize := f.Size >= 0 && f.Size <= maxSize
+		validShift := f.Shift >= minShift && f.Shift <= maxShift
+		if !validSize || !validShift || f.First != next {
 			return fmt.Errorf("the manifest has an invalid size or segment layout for %.200q", f.Path)
 		}
 		next += f.count()
@@ -141,7 +143,9 @@ func (m *manifest) refs() iter.Seq[*packRef] {
 
 // validPath checks that a path may appear in a backup: it stays inside the folder and has no forbidden name.
 func validPath(p string) error {
-	if !fs.ValidPath(p) || p == "." || len(p) > maxPath || !utf8.ValidString(p) || strings.ContainsAny(p, "\x00\\") {
+	inside := fs.ValidPath(p) && p != "."
+	portable := len(p) <= maxPath && utf8.ValidString(p) && !strings.ContainsAny(p, "\x00\\")
+	if !inside || !portable {
 		return fmt.Errorf("%.200q is not a valid path in a backup", p)
 	}
 	for name := range strings.SplitSeq(p, "/") {

@@ -66,7 +66,9 @@ func parseDirectory(b []byte, end int64) ([]entry, error) {
 	directory := make([]entry, 0, len(b)/entryBytes)
 	for ; len(b) >= entryBytes; b = b[entryBytes:] {
 		e := entryAt(b)
-		if int64(e.off) < int64(len(packMagic)) || int64(e.off)+int64(e.len) > end || e.len == 0 || e.len > e.pack || e.pack > maxSegment {
+		inPack := int64(e.off) >= int64(len(packMagic)) && int64(e.off)+int64(e.len) <= end
+		validLength := e.len != 0 && e.len <= e.pack && e.pack <= maxSegment
+		if !inPack || !validLength {
 			return nil, errors.New("a pack's directory has an invalid entry")
 		}
 		directory = append(directory, e)

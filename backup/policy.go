@@ -62,7 +62,7 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 	newest = map[string]bool{}
 	keep = map[string]bool{}
 	kinds := map[string]*tally{}
-	noRules := p.Last <= 0 && p.Daily <= 0 && p.Weekly <= 0 && p.Monthly <= 0 && p.Within <= 0
+	noRules := max(p.Last, p.Daily, p.Weekly, p.Monthly) <= 0 && p.Within <= 0
 	for _, k := range sorted {
 		t := kinds[k.Kind]
 		if t == nil {
@@ -80,10 +80,12 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 		year, week := at.ISOWeek()
 		last := t.last < p.Last
 		t.last++
-		day := t.day.first(p.Daily, at.Year()*1000+at.YearDay())
-		inWeek := t.week.first(p.Weekly, year*100+week)
-		month := t.month.first(p.Monthly, at.Year()*100+int(at.Month()))
-		if last || day || inWeek || month || (p.Within > 0 && now.Sub(at) <= p.Within) {
+		day := t.day.add(p.Daily, at.Year()*1000+at.YearDay())
+		inWeek := t.week.add(p.Weekly, year*100+week)
+		month := t.month.add(p.Monthly, at.Year()*100+int(at.Month()))
+		byPeriod := day || inWeek || month
+		recent := p.Within > 0 && now.Sub(at) <= p.Within
+		if last || byPeriod || recent {
 			keep[k.ID] = true
 		}
 	}
@@ -101,9 +103,9 @@ type period struct {
 	count, latest int
 }
 
-// first reports whether this is the newest backup in its period, and whether that period is among the latest n that
-// have a backup.
-func (p *period) first(n, key int) bool {
+// add counts a backup. It is kept if it is the newest in its period, and that period is among the latest n that have a
+// backup.
+func (p *period) add(n, key int) (keep bool) {
 	if p.count > 0 && p.latest == key {
 		return false
 	}

@@ -46,7 +46,10 @@ func (p *progress) total(n int64) {
 func (p *progress) end(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.p.Percent, p.p.Text, p.p.Done, p.force = 100, text, p.p.Total, true
+	p.p.Percent = 100
+	p.p.Text = text
+	p.p.Done = p.p.Total
+	p.force = true
 	p.send(time.Now())
 }
 

@@ -118,7 +118,10 @@ func (r *Repository) readSummary(ctx context.Context, id string, size int64) (*s
 	if err := decodeJSON(summaryMagic, body, maxSummary, &s); err != nil {
 		return nil, err
 	}
-	if known := r.manifests[id]; s.Version != formatVersion || s.Repository != r.format.id || s.Info.ID != id || s.Size != size || (known != "" && known != s.Info.Manifest) {
+	known := r.manifests[id]
+	sameRepository := s.Version == formatVersion && s.Repository == r.format.id
+	sameManifest := s.Info.ID == id && s.Size == size && (known == "" || known == s.Info.Manifest)
+	if !sameRepository || !sameManifest {
 		return nil, errors.New("the summary belongs to another manifest")
 	}
 	for _, p := range slices.Concat(s.Packs, s.Tables) { // sorted by backup

@@ -160,7 +160,9 @@ func (w *walker) add(p, diskPath string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	f.Path, f.diskPath, f.class = p, diskPath, classOf(p)
+	f.Path = p
+	f.diskPath = diskPath
+	f.class = classOf(p)
 	if !f.Dir {
 		f.Shift = f.class.segmentSize()
 	}
@@ -191,5 +193,6 @@ func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 
 // sameMetadata reports whether a and b are the same unmodified file. A matching name and inode alone do not prove it.
 func sameMetadata(a, b *file) bool {
-	return a.Size == b.Size && a.MTime == b.MTime && a.CTime == b.CTime && a.CTime != 0 && a.Inode == b.Inode
+	sameTimes := a.MTime == b.MTime && a.CTime == b.CTime && a.CTime != 0
+	return a.Size == b.Size && sameTimes && a.Inode == b.Inode
 }
