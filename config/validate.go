@@ -479,7 +479,8 @@ func splitAddr(addr string, allowZero bool) (host, port string, err error) {
 		return "", "", errors.New("is not a host:port")
 	}
 	n, err := strconv.Atoi(port)
-	if err != nil || n < 0 || n > 65535 || (n == 0 && !allowZero) {
+	inRange := n >= 0 && n <= 65535
+	if err != nil || !inRange || (n == 0 && !allowZero) {
 		return "", "", fmt.Errorf("port %q is not a number from 1 to 65535", port)
 	}
 	return host, port, nil
