@@ -190,7 +190,8 @@ func (f *fetch) try(ctx context.Context) error {
 		return f.restartAfterMismatch("the file is shorter than the part already downloaded")
 	case http.StatusPartialContent:
 		from, total, ok := parseContentRange(resp.Header.Get("Content-Range"))
-		if !ok || from != have || (n.Size > 0 && total >= 0 && total != n.Size) {
+		sizeChanged := n.Size > 0 && total >= 0 && total != n.Size
+		if !ok || from != have || sizeChanged {
 			return f.restartAfterMismatch("the server sent a different range than was requested")
 		}
 		f.resumed = true
