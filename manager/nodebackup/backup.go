@@ -185,7 +185,9 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 	view, _ := b.node.Monitor.View()
 	newer := view.Head.Num > j.Meta.Head && !view.Irreversible // in irreversible mode the state lags the head
 	if view.ChainID == j.Meta.ChainID && newer && len(view.Head.ID) == len(j.Meta.HeadID) {
-		j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime = view.Head.Num, view.Head.ID, view.Head.Slot.UnixMilli()
+		j.Meta.Head = view.Head.Num
+		j.Meta.HeadID = view.Head.ID
+		j.Meta.HeadTime = view.Head.Slot.UnixMilli()
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}
 	if err := b.data.DropLeftovers(b.node.Supervisor.Layout()); err != nil {

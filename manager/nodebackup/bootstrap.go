@@ -122,7 +122,8 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	}
 	defer s.node.Changing.Unlock()
 	swap, unsettled := s.data.Unsettled()
-	if !unsettled || swap.Operation != 0 || swap.Rescue || swap.Up || swap.Backup == sourceLabel(b) {
+	ofBootstrap := unsettled && swap.Operation == 0 && !swap.Rescue
+	if !ofBootstrap || swap.Up || swap.Backup == sourceLabel(b) {
 		return
 	}
 	// nodeos reports a truncated file the same way as a bad option.

@@ -164,8 +164,8 @@ func (s *starter) latestSnapshotID(ctx context.Context) (string, error) {
 	state, _ := s.clusterState()
 	if hadBackup(state, repository) {
 		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
-			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && (chain == "" || b.Of.ChainID == chain) &&
-				l.accepts(b)
+			sameChain := chain == "" || b.Of.ChainID == chain
+			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && sameChain && l.accepts(b)
 		}, func(fsm.Backup) bool { return false })
 		return best.ID, nil
 	}

@@ -77,7 +77,8 @@ func (s *starter) install(ctx context.Context, source startplan.Source, data ini
 	if data.snapshot != "" {
 		s.warnIfStateMayNotFit(data.snapshot)
 	}
-	if l.Kept() || (compatible && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean()) {
+	lacksOnlyState := l.blocks.Last != 0 && !l.blocks.Clean()
+	if l.Kept() || (compatible && file.Num != 0 && lacksOnlyState) {
 		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
 		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}

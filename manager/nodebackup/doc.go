@@ -8,4 +8,7 @@
 //   - nodedata.Mover is the only code that moves, replaces or deletes the node's data. The other two call it.
 //
 // The first two share the repository client (repositories.go) and the free-space checks (space.go).
+//
+// A "survey" is what the node's files and the catalog show at one moment. A "rescue" rebuilds a state from a local chain
+// snapshot. Numbered facts, such as "fact 26", are in docs/design/nodeos.md.
 package nodebackup

@@ -116,7 +116,8 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	path, err := t.run(ctx, unpack)
 	u.last.needed = t.needed
 	_, onDisk := errors.AsType[*fs.PathError](err)
-	if err != nil && t.in != nil && ctx.Err() == nil && !onDisk && !errors.Is(err, errNoRoom) {
+	localFault := onDisk || errors.Is(err, errNoRoom)
+	if err != nil && t.in != nil && ctx.Err() == nil && !localFault {
 		err = defectError{err}
 	}
 	downloaded := (t.in != nil && t.in.Fetched) || errors.Is(err, download.ErrChecksum)

@@ -229,8 +229,10 @@ func (s *starter) needsSnapshot(st node.Status, l logs) bool {
 	case node.StateFailed, node.StateBackoff:
 		v, _ := s.surveyLocked() // on error, all snapshots are incompatible
 		source := v.localPlan(nil).Source
-		return (!l.blocks.Memory && source == startplan.Nothing) ||
-			(st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot)
+		if !l.blocks.Memory && source == startplan.Nothing {
+			return true
+		}
+		return st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot
 	case node.StateStarting:
 		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < startAttemptWindow
 	default:

@@ -219,7 +219,10 @@ func (b *backups) confirmStillDown(ctx context.Context) error {
 func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *journal, report progressFunc) error {
 	report(20, "starting the node")
 	err := b.start(ctx)
-	if s, ok := b.data.Unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up && b.mayDropLog(t) {
+	s, unsettled := b.data.Unsettled()
+	failed := err != nil && ctx.Err() == nil
+	onOwnLog := unsettled && len(s.Only) > 0 && !s.Up
+	if failed && onOwnLog && b.mayDropLog(t) {
 		b.log.Warn("the node does not start from the backup with its block log: retrying without the log", logkey.Err, err)
 		err = b.startWithoutLog(ctx, s)
 	}

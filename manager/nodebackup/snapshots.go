@@ -88,7 +88,8 @@ func (b *backups) collectSnapshots(ctx context.Context) {
 func (b *backups) checkInterval() time.Duration {
 	s := b.local.Load()
 	dueSoon := s.Every > 0 && b.now().Sub(s.Newest) > s.Every-time.Minute
-	if s.Up.IsZero() || s.Pending || s.Problem != "" || dueSoon || b.readRequest().Head != 0 {
+	calm := !s.Up.IsZero() && !s.Pending && s.Problem == ""
+	if !calm || dueSoon || b.readRequest().Head != 0 {
 		return snapshotCheckInterval
 	}
 	return idleCheckInterval

@@ -112,7 +112,8 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 	for _, path := range slices.Concat(configured, givenSnapshots(v.logs.layout.Snapshots)) {
 		listed := slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == path })
 		info, err := os.Stat(path)
-		if listed || err != nil || !filepath.IsAbs(path) || !info.Mode().IsRegular() || !snapshotfile.Readable(path) {
+		isFile := err == nil && info.Mode().IsRegular()
+		if listed || !isFile || !filepath.IsAbs(path) || !snapshotfile.Readable(path) {
 			continue
 		}
 		// A file whose block number is unknown is tried only if it is configured or the node keeps history.

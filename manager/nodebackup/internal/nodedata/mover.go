@@ -60,8 +60,8 @@ func Open(o Options) (*Mover, error) {
 // chain snapshot and the previous data are then gone, and the node would wait for that snapshot forever.
 func (m *Mover) swapIsObsolete() bool {
 	s := m.swap
-	return s != nil && s.Operation != 0 && s.Up && s.State == InPlace && s.Snapshot != "" &&
-		Missing(s.Snapshot) && Missing(s.Aside)
+	restored := s != nil && s.Operation != 0 && s.Up && s.State == InPlace
+	return restored && s.Snapshot != "" && Missing(s.Snapshot) && Missing(s.Aside)
 }
 
 // move renames a path and fsyncs both parent folders.

@@ -62,7 +62,8 @@ func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySe
 func (p Paths) WritesHistory(allBlocks bool) bool {
 	n := p.historySettings()
 	_, limited := p.blockLimit()
-	return (n.Relay && allBlocks && !limited) ||
+	keepsAllBlocks := n.Relay && allBlocks && !limited
+	return keepsAllBlocks ||
 		nodeargs.HasPlugin(n.Settings, "state_history_plugin") || nodeargs.HasPlugin(n.Settings, "trace_api_plugin")
 }
 

@@ -97,6 +97,7 @@ func (f Facts) mayReplay() bool {
 }
 
 func (f Facts) prefersBackupTo(local Plan) bool {
+	keepsLog := local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty()
 	b := f.Backup
 	switch {
 	case b.ID == "" || !f.History.AllowsBackup(b.Snapshot, b.Block):
@@ -107,7 +108,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return false
 	case local.Source == Replay && b.Preferred:
 		return true
-	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
+	case f.State == Missing && !b.Snapshot && keepsLog:
 		return false // a reboot is no reason to replace a good block log
 	case !local.DropLog && f.State != BadLog && !f.Log.Survives(b):
 		return f.Log.worthDiscarding(b, local.Snapshot.Block)
