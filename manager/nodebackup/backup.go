@@ -292,6 +292,10 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if err != nil {
 		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
+	info, err := b.node.Client.Info(ctx) // the head has moved on while pre_hook ran
+	if err != nil {
+		return fmt.Errorf("chain snapshot: %w", err)
+	}
 	report(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
 	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
@@ -306,7 +310,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		}
 		// If nodeos finishes the snapshot later, it is kept as a local one.
 		late := b.updateRequest(func(o *snapshotRequest) {
-			o.Head = j.Meta.Head
+			o.Head = info.HeadNum
 			o.Existing = existing
 			o.Scheduled = scheduled
 		})

@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
@@ -177,5 +179,36 @@ func TestSnapshotsOfAbandonedBlocksExpireFirst(t *testing.T) {
 				t.Errorf("got %+v, want only the snapshot of block %d", got, c.wantBlock)
 			}
 		})
+	}
+}
+
+func TestALateSnapshotIsExpectedAtTheHeadAfterPreHook(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	before := r.head(3).HeadNum
+	next := *r.Cfg
+	next.Backup.PreHook = r.File("pre", "#!/bin/sh\nuntil [ -e \"$0.done\" ]; do touch \"$0.began\"; sleep 0.05; done\n")
+	r.updater.Configure(&next)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		result <- r.runner.Snapshot(ctx, task(1, fsm.KindBackup, fsm.CopiesSnapshot, shotID), func(_ int, text string) {
+			if strings.HasPrefix(text, "nodeos is writing") {
+				cancel()
+			}
+		})
+	}()
+	poll.Until(t, noderig.Patience, "the hook", func() error {
+		_, err := os.Stat(next.Backup.PreHook + ".began")
+		return err
+	})
+	afterHook := r.head(r.head(before).HeadNum).HeadNum
+	files.Write(t, next.Backup.PreHook+".done", "")
+	if err := <-result; err == nil {
+		t.Fatal("got a snapshot, want a canceled request")
+	}
+	if got := r.runner.backups.readRequest().Head; got < afterHook {
+		t.Errorf("got a request at block %d, want %d or later", got, afterHook)
 	}
 }
