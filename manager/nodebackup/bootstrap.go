@@ -47,8 +47,8 @@ func readJSON(path string, v any) error {
 	return nil
 }
 
-// wantsBootstrap implements Runner.WantsBootstrap. On error the node is assumed to have data.
-func (s *starter) wantsBootstrap() bool {
+// holdForBootstrap blocks the node's start if it needs a bootstrap. On error the node is assumed to have data.
+func (s *starter) holdForBootstrap() (held bool) {
 	v, unreadable := s.survey()
 	if v.bootstrap == (config.Bootstrap{}) || s.missingMountReason() != "" {
 		return false
@@ -109,7 +109,10 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		// Only a bootstrap from bootstrap.latest can finish without finding any data, so only that one is retried after
 		// a delay.
 		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootstrapRetryDelay
-		wanted = s.startBlocked() || (heldForData(st) && due && s.wantsBootstrap())
+		wanted = s.startBlocked()
+		if !wanted && heldForData(st) && due {
+			wanted = s.holdForBootstrap()
+		}
 	}
 }
 

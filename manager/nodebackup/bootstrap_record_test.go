@@ -138,7 +138,7 @@ func TestASourceIsNewOnlyWithAnotherNameAndContent(t *testing.T) {
 				}
 				c.change(h)
 				s := h.open()
-				if got := s.wantsBootstrap(); got != c.isNew {
+				if got := s.holdForBootstrap(); got != c.isNew {
 					t.Errorf("got a bootstrap: %t, want %t", got, c.isNew)
 				}
 
@@ -163,7 +163,7 @@ func TestAChangedQueryIsReportedAndKeepsTheData(t *testing.T) {
 	}{{"key=first-secret", 0}, {"key=second-secret", 1}, {"key=second-secret", 1}} {
 		h.snapshot = "https://example.org/latest?" + step.query
 		s := h.open()
-		if s.wantsBootstrap() {
+		if s.holdForBootstrap() {
 			t.Errorf("%s: got a bootstrap, want the node to keep its data", step.query)
 		}
 		s.refreshBootstrapRecord()
@@ -182,7 +182,7 @@ func TestUnreadableDataIsNoReasonForABootstrap(t *testing.T) {
 	h.apply()
 	s := h.open()
 	files.Write(t, s.paths.Layout().Blocks, "not a folder")
-	if s.wantsBootstrap() {
+	if s.holdForBootstrap() {
 		t.Error("got a bootstrap, which stops the node, want none")
 	}
 }

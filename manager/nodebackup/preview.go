@@ -59,6 +59,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	}
 	facts := v.bootstrapFacts()
 	plan := startplan.Choose(facts)
+	hasNoOwnSource := !data.Memory && !facts.Initial.New && plan.Source != startplan.Replay
 	switch from := plan.Source; {
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		err = o.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
@@ -69,7 +70,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		o.Text = fromSnapshotFile + plan.Snapshot.Path
 		o.File = plan.Snapshot.Path
 		o.Own = true
-	case !data.Memory && !facts.Initial.New && !facts.WritesHistory && from != startplan.Replay && v.mayRestore():
+	case hasNoOwnSource && !facts.WritesHistory && v.mayRestore():
 		o.Text = "the newest backup or source in the configuration"
 		o.Unseen = true
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):

@@ -248,7 +248,7 @@ func (r *Runner) KeepForUpgrade(
 
 // WantsBootstrap reports whether the node must wait for its bootstrap data, and if so blocks its start. It does not
 // need the node's supervisor.
-func (r *Runner) WantsBootstrap() bool { return r.starter.wantsBootstrap() }
+func (r *Runner) WantsBootstrap() bool { return r.starter.holdForBootstrap() }
 
 // Program returns what the supervisor starts: the updater's choice, with arguments suited to the node's data.
 func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.starter.program(ctx) }
