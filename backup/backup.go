@@ -79,6 +79,9 @@ type writer struct {
 const timestampSlack = 2 * time.Second
 
 func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*writer, error) {
+	if err := r.format.checkRecipients(r.keys); err != nil {
+		return nil, err
+	}
 	w := &writer{r: r, id: id, src: src, recentAfter: time.Now().Add(-timestampSlack).UnixNano()}
 	var err error
 	if w.sources, err = walk(src, r.log); err != nil {
@@ -105,6 +108,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	if w.bases, err = r.bases(ctx, id, src, present); err != nil {
 		return nil, err
 	}
+	limitOrigins(w.bases, id)
 	var known map[uint32]record
 	w.journal, known = r.openJournal(id)
 	var highest uint32

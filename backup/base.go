@@ -2,9 +2,11 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -73,6 +75,35 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 		b.unusable[i] = b.unusable[i] || needed[i] < p.Size/2
 	}
 	return nil
+}
+
+// limitOrigins keeps a new backup from referring to more backups than a manifest may. A log that only grows has a piece
+// in every earlier backup. At the limit, the packs of the half that contribute least are excluded, so that their
+// segments are stored again.
+func limitOrigins(bases []*base, id string) {
+	sizes := map[string]int64{} // by the backup that wrote the packs
+	for _, b := range bases {
+		for i, p := range b.m.Packs {
+			if !b.unusable[i] && p.Of != id {
+				sizes[p.Of] += p.Size
+			}
+		}
+	}
+	if len(sizes) <= maxOrigins {
+		return
+	}
+	largestFirst := slices.SortedFunc(maps.Keys(sizes), func(a, b string) int {
+		return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a, b))
+	})
+	excluded := map[string]bool{}
+	for _, origin := range largestFirst[maxOrigins/2:] {
+		excluded[origin] = true
+	}
+	for _, b := range bases {
+		for i, p := range b.m.Packs {
+			b.unusable[i] = b.unusable[i] || excluded[p.Of]
+		}
+	}
 }
 
 // bases loads the backups that the new one may refer to: first its own Source.Ahead run, then the best of Source.Bases.

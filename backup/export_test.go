@@ -2,7 +2,9 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
@@ -75,4 +77,39 @@ func (m *Many) Summary(id string, created int64, own int, object []byte) []byte 
 		panic(err)
 	}
 	return s
+}
+
+// MaxOrigins is how many other backups a manifest may refer to.
+const MaxOrigins = maxOrigins
+
+// Scatter rewrites a backup as if each of its packs had been written by another, earlier backup.
+func (r *Repository) Scatter(ctx context.Context, id string) error {
+	m, err := r.manifest(ctx, pendingPrefix, id)
+	if err != nil {
+		return err
+	}
+	for i, p := range m.Packs[1:] { // the backup keeps one
+		pack, err := r.store.Get(ctx, numberedName(packsPrefix, id, p.Number))
+		if err != nil {
+			return err
+		}
+		origin := fmt.Sprintf("earlier-%d", i)
+		m.Packs[i+1].Of = origin
+		if err := r.store.Put(ctx, numberedName(packsPrefix, origin, p.Number), pack); err != nil {
+			return err
+		}
+	}
+	object, err := m.encode()
+	if err != nil {
+		return err
+	}
+	return r.store.Put(ctx, manifestsPrefix+id, object)
+}
+
+// FormatWithoutMarks returns the format object as earlier releases wrote it.
+func (r *Repository) FormatWithoutMarks() ([]byte, error) {
+	f := r.format
+	var err error
+	f.check, err = r.keys.seal([]byte(f.id), new(bytes.Buffer))
+	return f.encode(), err
 }

@@ -94,7 +94,7 @@ func newFormat(k keys) (format, error) {
 	f := format{version: formatVersion, id: hex.EncodeToString(id[:])}
 	if k.encrypted() {
 		var b bytes.Buffer
-		check, err := k.seal([]byte(f.id), &b)
+		check, err := k.marked(f.id).seal([]byte(f.id), &b)
 		if err != nil {
 			return format{}, err
 		}

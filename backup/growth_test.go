@@ -57,3 +57,29 @@ func TestGrowth(t *testing.T) {
 	}
 	t.Logf("of %d MiB: %d MiB are stored, a restore reads %d MiB", pages*page>>20, stored>>20, read.Load()>>20)
 }
+
+// A file that only grows has a piece in every earlier backup, and a manifest may refer to only so many of them.
+func TestABackupRefersToNoMoreBackupsThanAManifestMay(t *testing.T) {
+	const page, pages = 16 << 10, backup.MaxOrigins + 1
+	pieces := map[int64][]byte{}
+	for i := range int64(pages) {
+		pieces[i*page] = noise(uint64(i), 512)
+	}
+	dir := t.TempDir()
+	path := filepath.Join(dir, "state/shared_memory.bin")
+	sparse(t, path, pages*page, pieces)
+	r := open(t, &backuptest.Memory{}, backup.Options{Create: true, PackBytes: 1})
+	src := backup.Source{Dir: dir, Meta: meta("a")}
+	if _, err := r.Backup(t.Context(), "last", src, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Scatter(t.Context(), "last"); err != nil {
+		t.Fatal(err)
+	}
+	appendTo(t, path, noise(pages, page))
+	src.Bases = []string{"last"}
+	info := commitBackup(t, r, "next", src)
+	if got := len(info.Bases); got == 0 || got > backup.MaxOrigins {
+		t.Errorf("got a backup that refers to %d others, want 1 to %d", got, backup.MaxOrigins)
+	}
+}

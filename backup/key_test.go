@@ -191,3 +191,81 @@ func TestAPlantedManifest(t *testing.T) {
 		}
 	})
 }
+
+// newIdentity returns a new classic key.
+func newIdentity(t *testing.T) *age.X25519Identity {
+	t.Helper()
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+// alsoFor returns the options of a member that encrypts for its own key and for others.
+func alsoFor(others ...*age.X25519Identity) backup.Options {
+	o := backup.Options{Create: true, Identities: []age.Identity{identity}}
+	o.Recipients = []age.Recipient{identity.Recipient()}
+	for _, other := range others {
+		o.Recipients = append(o.Recipients, other.Recipient())
+	}
+	return o
+}
+
+func TestARecipientThatCouldRestoreNothingIsRefused(t *testing.T) {
+	offline := newIdentity(t)
+	other := newIdentity(t)
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "blocks/blocks.log"), noise(1, 100))
+	for name, c := range map[string]struct {
+		first, later backup.Options
+		unmarked     bool // an earlier release created the repository
+		want         error
+	}{
+		"from the start":       {alsoFor(offline), alsoFor(offline), false, nil},
+		"removed":              {alsoFor(offline, other), alsoFor(other), false, nil},
+		"added":                {alsoFor(), alsoFor(offline), false, backup.ErrKey},
+		"replaced":             {alsoFor(offline), alsoFor(other), false, backup.ErrKey},
+		"one more in the file": {alsoFor(), backup.Options{Identities: []age.Identity{identity, other}}, false, nil},
+		"unmarked, unchanged":  {alsoFor(offline), alsoFor(offline), true, nil},
+		"unmarked, repeated":   {alsoFor(offline), alsoFor(offline, offline), true, nil},
+		"unmarked, added":      {alsoFor(), alsoFor(offline), true, backup.ErrKey},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &backuptest.Memory{}
+			r := open(t, s, c.first)
+			if c.unmarked {
+				object, err := r.FormatWithoutMarks()
+				if err != nil {
+					t.Fatal(err)
+				}
+				s.Set("format", object)
+			}
+			src := backup.Source{Dir: dir, Meta: meta("a")}
+			commitBackup(t, r, "first", src)
+			r = open(t, s, c.later)
+			if err := r.Ready(t.Context(), src.Meta.ChainID); !errors.Is(err, c.want) {
+				t.Errorf("Ready: got %v, want %v", err, c.want)
+			}
+			if _, err := all(t.Context(), r, "second", src); !errors.Is(err, c.want) {
+				t.Errorf("Backup: got %v, want %v", err, c.want)
+			}
+			equal(t, tree(t, dir), restored(t, r, "first"))
+		})
+	}
+}
+
+func TestAnIntactPackForOtherKeysIsNoDamage(t *testing.T) {
+	offline := newIdentity(t)
+	s := &backuptest.Memory{}
+	both := open(t, s, alsoFor(offline))
+	src := backup.Source{Dir: t.TempDir(), Meta: meta("a")}
+	write(t, filepath.Join(src.Dir, "blocks/blocks.log"), noise(1, 100_000))
+	commitBackup(t, open(t, s, alsoFor()), "first", src)
+	src.Bases = []string{"first"}
+	commitBackup(t, both, "second", src)
+	err := open(t, s, backup.Options{Identities: []age.Identity{offline}}).Verify(t.Context(), "second", nil)
+	if _, damaged := errors.AsType[*backup.Damage](err); damaged || !errors.Is(err, backup.ErrKey) {
+		t.Errorf("got %v, want %v and no damage", err, backup.ErrKey)
+	}
+}

@@ -137,8 +137,11 @@ func (r *Repository) ID() string { return r.format.id }
 func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 
 // Ready checks that a backup can be stored, before a node is interrupted for it. The store must accept an object, and
-// must hold no backup of another chain (ErrChain).
+// must hold no backup of another chain (ErrChain). Every recipient must be able to restore the backup (ErrKey).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
+	if err := r.format.checkRecipients(r.keys); err != nil {
+		return err
+	}
 	name := CheckAt + rand.Text()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {
 		return fmt.Errorf("write to the repository: %w", err)

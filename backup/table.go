@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"filippo.io/age"
+
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -85,6 +87,9 @@ func (r *Repository) object(ctx context.Context, m *manifest, prefix string, ref
 		return damaged(errors.New("an object's checksum does not match"))
 	}
 	body, err := r.keys.open(object)
+	if _, otherKey := errors.AsType[*age.NoIdentityMatchError](err); otherKey {
+		return nil, fmt.Errorf("%w: %s is intact, but was encrypted for other keys", ErrKey, name)
+	}
 	if err != nil {
 		return damaged(err)
 	}

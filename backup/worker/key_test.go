@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/backup"
 	"roundtable/internal/lib/agekey"
 	"roundtable/test/files"
 )
@@ -42,5 +43,27 @@ func TestMixedKeysAreRefusedWithTheirCure(t *testing.T) {
 		if got := keyFailure(err).Hint; !strings.Contains(got, want) {
 			t.Errorf("%s: got the hint %q, want %q", name, got, want)
 		}
+	}
+}
+
+func TestAnAddedRecipientIsRefusedWithItsCure(t *testing.T) {
+	key, _, err := NewKey(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, offline, err := NewKey(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := Job{Do: DoReady, Create: true, Source: &backup.Source{}}
+	j.Repository = Repository{URL: "file://" + t.TempDir(), Key: string(key)}
+	if _, err := runJob(t, t.Context(), j); err != nil {
+		t.Fatal(err)
+	}
+	j.Repository.Recipients = []string{offline}
+	lines, _ := runJob(t, t.Context(), j)
+	const want = "remove it from recipients"
+	if got := lastLine(lines).Failed; got == nil || !strings.Contains(got.Hint, want) {
+		t.Errorf("got the failure %v, want one with the hint %q", got, want)
 	}
 }

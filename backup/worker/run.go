@@ -243,6 +243,9 @@ func failure(err error) *Failure {
 		return f
 	}
 	f = &Failure{Text: err.Error(), Hint: store.Hint(err), Code: string(store.CodeOf(err))}
+	if errors.Is(err, backup.ErrKey) { // its own hint, if any, is more exact than that of its code
+		f.Text, f.Hint = hint.Split(err)
+	}
 	var d *backup.Damage
 	if errors.As(err, &d) {
 		f.Code = CodeDamaged
