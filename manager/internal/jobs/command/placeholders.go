@@ -14,9 +14,9 @@ import (
 )
 
 // placeholders keep the secrets in a command's environment out of its saved state and its items' places. The program
-// needs these back, so the cluster stores ***NAME***, or ***NAME.2*** for part of the value, and the member that runs the
-// next attempt substitutes its own value. Everything else is stored as reported: a place must still name the same thing
-// after the environment has changed.
+// needs these back, so the cluster stores ***NAME***, or ***NAME.2*** for part of the value, and the member that runs
+// the next attempt substitutes its own value. Everything else is stored as reported: a place must still name the same
+// thing after the environment has changed.
 type placeholders struct{ hide, show *strings.Replacer }
 
 func newPlaceholders(env map[string]string) placeholders {

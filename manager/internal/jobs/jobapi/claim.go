@@ -151,8 +151,8 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 	return nil, nil //nolint:nilnil // having no work is not an error
 }
 
-// pauseForLeader gives an election a moment, or fails if it has taken too long. Without a leader, we cannot tell whether
-// there is work.
+// pauseForLeader gives an election a moment, or fails if it has taken too long. Without a leader, we cannot tell
+// whether there is work.
 func (p *longPoll) pauseForLeader(ctx context.Context) error {
 	if time.Since(p.leaderSeen) >= leaderTimeout || time.Since(p.began) >= p.wait+electionGrace {
 		return &cluster.NoLeaderError{}
