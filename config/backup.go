@@ -67,7 +67,7 @@ type Repository struct {
 	// file with the age identities that encrypt and decrypt backups (see `roundtable backup keygen`), mode 0600, the
 	// same on all members; default: not encrypted
 	EncryptionKeyFile string `toml:"encryption_key_file" secret:"file" shared:"encryption"`
-	// extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is
+	// extra age recipients, such as an offline key; cannot be added later; post-quantum if encryption_key_file is
 	Recipients []string `toml:"recipients" shared:"encryption"`
 	// keep the newest N backups of each kind
 	KeepLast int `toml:"keep_last" shared:"retention"`
