@@ -127,6 +127,11 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 		q := patchedPlan(old, body)
 		return b.putPlan(r, body, q, q.Tries == 0 && (old.NoRetry || body.Tries != nil))
 	}
+	if !*body.Disabled {
+		if err := checkSweepRole(r, old.Task.Unknown); err != nil {
+			return Response{}, err
+		}
+	}
 	state, err := r.changeIdempotent(body, func(ctx context.Context) error {
 		return b.cfg.Operations.SetPlan(ctx, old.ID, *body.Disabled)
 	})
@@ -178,9 +183,20 @@ func (b *backups) runPlan(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
+	if err := checkSweepRole(r, p.Task.Unknown); err != nil {
+		return Response{}, err
+	}
 	return r.Start(nil, func(ctx context.Context, key string) (uint64, error) {
 		return b.cfg.Operations.RunPlan(ctx, p.ID, key)
 	})
+}
+
+// checkSweepRole requires admin for a request that leads to a sweep of unknown backups, which may be another cluster's.
+func checkSweepRole(r *Request, unknown bool) error {
+	if !unknown {
+		return nil
+	}
+	return r.Require(wire.Admin)
 }
 
 var planPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`) // same as in package fsm
@@ -228,10 +244,8 @@ func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err err
 	if err := checkPlanFields(q); err != nil {
 		return p, err
 	}
-	if q.Unknown {
-		if err := r.Require(wire.Admin); err != nil {
-			return p, err
-		}
+	if err := checkSweepRole(r, q.Unknown); err != nil {
+		return p, err
 	}
 	task, err := b.parseTask(q.Repository, q.Member, q.Keep, q.Limit, "")
 	if err != nil {
