@@ -30,13 +30,12 @@ const maxProfile = 5 * time.Minute
 
 // getProfile serves runtime profiles for go tool pprof.
 func getProfile(w http.ResponseWriter, r *Request) error {
-	if q := r.URL.Query().Get("seconds"); q != "" {
-		if n, err := strconv.ParseFloat(q, 64); err != nil || !(n > 0) || n > maxProfile.Seconds() { // refuses NaN, too
-			return badInput("such as ?seconds=30", "seconds must be a number up to %v, not %.32q", maxProfile.Seconds(), q)
-		}
+	name := r.PathValue("name")
+	if err := checkProfileSeconds(name, r.URL.Query().Get("seconds")); err != nil {
+		return err
 	}
 	setWriteDeadline(w, maxProfile+writeTimeout)
-	switch name := r.PathValue("name"); name {
+	switch name {
 	case "cmdline":
 		pprof.Cmdline(w, r.Request)
 	case "profile":
@@ -50,6 +49,21 @@ func getProfile(w http.ResponseWriter, r *Request) error {
 			return unknownPath("there is no such profile", "GET /debug/pprof/ lists them")
 		}
 		pprof.Index(w, r.Request)
+	}
+	return nil
+}
+
+// checkProfileSeconds refuses a sampling time that is too long, or that package pprof would not understand.
+func checkProfileSeconds(profile, text string) error {
+	if text == "" {
+		return nil
+	}
+	const example = "such as ?seconds=30"
+	if n, err := strconv.ParseFloat(text, 64); err != nil || !(n > 0) || n > maxProfile.Seconds() { // refuses NaN, too
+		return badInput(example, "seconds must be a number up to %v, not %.32q", maxProfile.Seconds(), text)
+	}
+	if _, err := strconv.Atoi(text); err != nil && profile != "trace" {
+		return badInput(example, "seconds must be a whole number, except for a trace, not %.32q", text)
 	}
 	return nil
 }

@@ -333,6 +333,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 			status: 400, message: `"1.0"`, hint: "120.1"},
 		{name: "no profile", method: "GET", path: "/debug/pprof/nothing", status: 404, message: "no such profile", hint: "/debug/pprof/"},
 		{name: "a long profile", method: "GET", path: "/debug/pprof/profile?seconds=1e9", status: 400, message: "1e9", hint: "seconds=30"},
+		{name: "a fraction of a second", method: "GET", path: "/debug/pprof/heap?seconds=0.5", status: 400, message: "whole number", hint: "seconds=30"},
 		{name: "no number of seconds", method: "GET", path: "/debug/pprof/trace?seconds=NaN", status: 400, message: "NaN", hint: "seconds=30"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
