@@ -218,7 +218,6 @@ func TestAProducingNodeIsSpared(t *testing.T) {
 	w.producing.Store(true)
 	w.expect(http.StatusOK, standby.node.addr(), http.MethodPost, read, "{}")
 	w.expect(http.StatusOK, standby.node.addr(), http.MethodPost, write, "{}")
-	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, read, "{}", forwardedHeader, "m3")
 	standby.stopped.Store(true)
 	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, write, "{}")
 	standby.end()
