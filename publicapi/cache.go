@@ -147,8 +147,11 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 		return e.response, true
 	}
 	flight := key
-	if q.forwarded {
-		flight = forwardedHeader + key // never share a call that may be waiting on the member that sent q
+	switch { // never share a call that may be waiting on the member that sent q
+	case q.shed:
+		flight = shedHeader + key
+	case q.forwarded:
+		flight = forwardedHeader + key
 	}
 	q.body = []byte(canonical)
 	var own response // set only for the first client

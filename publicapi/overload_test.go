@@ -223,3 +223,33 @@ func TestAProducingNodeIsSpared(t *testing.T) {
 	standby.end()
 	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, read, "{}")
 }
+
+func TestNoHeaderLetsAClientReachAProducingNode(t *testing.T) {
+	w := newWorld(t)
+	standby := newWorld(t)
+	w.sync()
+	standby.sync()
+	w.members.Store([]string{standby.addr})
+	w.producing.Store(true)
+	w.expect(http.StatusOK, standby.node.addr(), http.MethodPost, getRows, "{}", forwardedHeader, "m3")
+	w.expect(http.StatusServiceUnavailable, "", http.MethodPost, getRows, "{}", forwardedHeader, "m3", shedHeader, "true")
+	if got := w.node.taken(); len(got) > 0 {
+		t.Errorf("the producing node got %q, want no request", got)
+	}
+	standby.stopped.Store(true)
+	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, getRows, "{}", forwardedHeader, "m3")
+}
+
+// During a handoff, two members may each believe that they are producing.
+func TestProducingMembersDoNotPassARequestBackAndForth(t *testing.T) {
+	w := newWorld(t)
+	other := newWorld(t)
+	w.sync()
+	other.sync()
+	w.members.Store([]string{other.addr})
+	other.members.Store([]string{w.addr})
+	w.producing.Store(true)
+	other.producing.Store(true)
+	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, getRows, "{}")
+	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, getRows, "{}", forwardedHeader, "m3")
+}

@@ -13,9 +13,15 @@ import (
 	"roundtable/internal/feature/offer"
 )
 
-// forwardedHeader marks a request from another member. To prevent loops, such a request is never forwarded again. In a
-// response, the header distinguishes a member's refusal from a nodeos error.
-const forwardedHeader = "Roundtable-Forwarded"
+// These headers prevent loops. Any client can send them, so neither may give access to a producing node.
+const (
+	// forwardedHeader marks a request from another member. Only a producing member forwards it again. In a response,
+	// the header distinguishes a member's refusal from a nodeos error.
+	forwardedHeader = "Roundtable-Forwarded"
+	// shedHeader marks a request from a producing member. It is never forwarded again: a member that is producing
+	// too declines it.
+	shedHeader = "Roundtable-Shed"
+)
 
 const (
 	dialTimeout     = time.Second
@@ -57,21 +63,18 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	s := r.server
 	open := s.Closed() == ""
 	switch {
-	case q.forwarded && !open:
+	case !open && q.forwarded:
 		return response{}, errClosed
-	case q.forwarded:
-		return r.queryNode(ctx, q)
-	case open && s.hasSigningKey() && s.cfg.Producing(): // public traffic must not cause missed blocks
-		responsive, _ := r.splitByFailure(s.cfg.Substitutes(q.path, true))
-		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
+	case !open:
+		return r.sendWhileClosed(ctx, q)
+	}
+	if s.hasSigningKey() && s.cfg.Producing() { // public traffic must not cause missed blocks
+		if resp, done, err := r.shed(ctx, q); done {
 			return resp, err
 		}
 	}
-	if !open {
-		return r.sendWhileClosed(ctx, q)
-	}
 	resp, failure := r.queryNode(ctx, q)
-	if failure == nil || !q.retryable(ctx, failure) {
+	if failure == nil || q.forwarded || !q.retryable(ctx, failure) {
 		return resp, failure
 	}
 	responsive, failed := r.splitByFailure(s.cfg.Substitutes(q.path, false))
@@ -79,6 +82,16 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 		return resp, err
 	}
 	return response{}, failure
+}
+
+// shed keeps a query away from the producing node. done is false if that node must answer after all.
+func (r *relay) shed(ctx context.Context, q query) (_ response, done bool, _ error) {
+	if q.shed {
+		return response{}, true, errClosed
+	}
+	q.shed = true
+	responsive, _ := r.splitByFailure(r.server.cfg.Substitutes(q.path, true))
+	return r.sendToMembers(ctx, q, responsive)
 }
 
 // sendWhileClosed handles a query while the local node is not ready. It prefers other members, but uses that node if
@@ -166,6 +179,9 @@ func (r *relay) post(ctx context.Context, q query, addr string) (resp response, 
 	}
 	if addr != r.server.cfg.Node {
 		req.Header.Set(forwardedHeader, r.server.cfg.Self)
+		if q.shed {
+			req.Header.Set(shedHeader, "true")
+		}
 	}
 	upstream, err := r.transport.RoundTrip(req)
 	if err != nil {

@@ -27,7 +27,8 @@ type query struct {
 	path      string
 	body      []byte
 	read      bool // it changes nothing, so it may be repeated
-	forwarded bool // it comes from another member
+	forwarded bool // it claims to come from another member
+	shed      bool // a producing member has passed it on
 	deadline  time.Time
 }
 

@@ -269,6 +269,7 @@ func (s *Server) proxy(w http.ResponseWriter, r *http.Request, path string, set 
 	}
 	q := query{path: path, body: body, read: set.paths[path], deadline: deadline}
 	q.forwarded = r.Header.Get(forwardedHeader) != ""
+	q.shed = q.forwarded && r.Header.Get(shedHeader) != ""
 	s.respond(r.Context(), q, set).write(w, deadline)
 	s.seconds.Observe(time.Since(began))
 }
