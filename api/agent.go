@@ -75,8 +75,8 @@ func (s *Server) agentLine(check string) string {
 	return "down" + reason
 }
 
-// usesCheckerProtocol reports whether the client uses the health checker's protocol; see ServeAgent.
-func usesCheckerProtocol(conn net.Conn) bool {
+// readCheckerQuery reads the client's query, and reports whether it is in the health checker's protocol; see ServeAgent.
+func readCheckerQuery(conn net.Conn) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(agentQueryTimeout))
 	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTimeout)) }()
 	query := make([]byte, 256)
@@ -88,7 +88,7 @@ func (s *Server) serveAgentConn(conn net.Conn, check string) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(agentTimeout))
 	line := s.agentLine(check)
-	if line != "up" && usesCheckerProtocol(conn) {
+	if line != "up" && readCheckerQuery(conn) {
 		line = map[bool]string{true: "up", false: "down"}[line == fullWeight]
 	}
 	if _, err := io.WriteString(conn, line+"\n"); err != nil {

@@ -28,7 +28,9 @@ func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 		if last.State != state || !sameMap(last.Peers, peers) || time.Since(at) >= responseTTL {
 			started := time.Now()
 			v := s.status.Snapshot()
-			last, at, body = v, started, encode(view(v))
+			body = encode(view(v))
+			last = v
+			at = started
 		}
 		return Response{Body: body}, nil
 	}

@@ -7,5 +7,5 @@
 // published, so they never block on running work or a lost leader; the few that query another member have a deadline.
 //
 // Read routes.go first, then request.go, which all handlers share. A feature adds routes, alerts and metrics through an
-// Extension (extension.go); backups.go is an example.
+// Extension (extension.go); backups.go is an example. Tags like [L14] refer to the rules in docs/design/lease.md.
 package api

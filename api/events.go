@@ -168,8 +168,8 @@ type sentProgress struct {
 	at time.Time
 }
 
-// throttled reports whether less than progressInterval has passed since last, and if so schedules another check.
-func (e *eventStream) throttled(last time.Time) bool {
+// postpone schedules another check if less than progressInterval has passed since last, and reports whether it did.
+func (e *eventStream) postpone(last time.Time) bool {
 	left := progressInterval - time.Since(last)
 	if left > 0 {
 		e.wait = min(e.wait, left)
@@ -215,7 +215,11 @@ func (e *eventStream) addOperations(state *fsm.State) {
 		}
 		v := e.server.operationView(state, o)
 		p := progress{o.Outcome, len(o.Steps), v.Percent, v.Message}
-		if p == last.progress || (p.outcome == last.outcome && p.steps == last.steps && e.throttled(last.at)) {
+		if p == last.progress {
+			continue
+		}
+		sameStep := p.outcome == last.outcome && p.steps == last.steps
+		if sameStep && e.postpone(last.at) {
 			continue
 		}
 		e.operations[o.ID] = sentProgress{p, time.Now()}
@@ -233,7 +237,10 @@ func (e *eventStream) addOperations(state *fsm.State) {
 // addBackups sends each backup and plan that changed; removals are in the history. It is throttled because comparing
 // the catalog is expensive, and a scan changes it hundreds of times per second.
 func (e *eventStream) addBackups(state *fsm.State) {
-	if (sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans)) || e.throttled(e.comparedAt) {
+	if sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans) {
+		return
+	}
+	if e.postpone(e.comparedAt) {
 		return
 	}
 	if !sameMap(e.backups, state.Backups) {

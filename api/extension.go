@@ -93,7 +93,10 @@ func (rt Route) validate(others []Route) error {
 // overlaps reports whether a request could match both routes. The router would silently pick one and apply its role.
 func (rt Route) overlaps(other Route) bool {
 	sameSegment := func(a, b string) bool {
-		return a == b || (a != "" && b != "" && (a[0] == ':' || b[0] == ':'))
+		if a == "" || b == "" {
+			return a == b
+		}
+		return a == b || a[0] == ':' || b[0] == ':'
 	}
 	return rt.Method == other.Method &&
 		slices.EqualFunc(strings.Split(rt.Path, "/"), strings.Split(other.Path, "/"), sameSegment)

@@ -67,7 +67,8 @@ func (s *Server) identifyByToken(header []string) (Identity, error) {
 		return Identity{}, unauthenticated(reasonBadToken,
 			"the Authorization header does not contain a roundtable token")
 	}
-	catchingUp := s.isCatchingUp() // asked for every token, so that a later election does not look like a start
+	s.noteCaughtUp() // for every token, so that a later election does not look like a start
+	catchingUp := !s.caughtUp.Load()
 	t, known := s.state().Tokens[id]
 	switch {
 	case !known && catchingUp:
@@ -86,18 +87,17 @@ func (s *Server) identifyByToken(header []string) (Identity, error) {
 	return Identity{Actor: "token:" + t.Name, Role: wire.Role(t.Role)}, nil
 }
 
-// isCatchingUp reports whether this manager is still applying the entries committed before it started.
-func (s *Server) isCatchingUp() bool {
+// noteCaughtUp sets caughtUp once this manager has applied the entries committed before it started.
+func (s *Server) noteCaughtUp() {
 	if s.caughtUp.Load() {
-		return false
+		return
 	}
 	leader, _ := s.cfg.Cluster.Leader()
 	m := s.cfg.Cluster.Metrics()
 	if leader == "" || m.CommitIndex == 0 || m.AppliedIndex < m.CommitIndex { // the commit index comes from the leader
-		return true
+		return
 	}
 	s.caughtUp.Store(true)
-	return false
 }
 
 func parseBearer(header []string) (secret, id string, ok bool) {

@@ -57,7 +57,7 @@ type Server struct {
 	localRestores resultCache[uint64]
 	joinAlarms    *rate.Limiter
 	stopping      atomic.Bool // set by Drain, never cleared
-	caughtUp      atomic.Bool // set once isCatchingUp has returned false
+	caughtUp      atomic.Bool // set by noteCaughtUp
 }
 
 // New returns a Server. It starts nothing.
