@@ -116,7 +116,9 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	case fsm.BackupDone:
 		s.Good++
 		if s.Good == 1 {
-			s.Newest, s.Last, s.LastAt = b, b.ID, wire.FormatMillis(b.Ended)
+			s.Newest = b
+			s.Last = b.ID
+			s.LastAt = wire.FormatMillis(b.Ended)
 			s.AgeSeconds = max(format.Seconds(b.Ended, now), 0)
 		}
 		s.oldest = b.Ended
@@ -134,5 +136,8 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 }
 
 func (s *BackupSummary) setFailure(backup, fault string, operation uint64) {
-	s.Failed, s.Fault, s.Operation, s.failedOperation = backup, fault, idText(operation), operation
+	s.Failed = backup
+	s.Fault = fault
+	s.Operation = idText(operation)
+	s.failedOperation = operation
 }

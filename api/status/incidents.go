@@ -158,8 +158,7 @@ func mergeMemberOutages(list []*incident) []*incident {
 		switch last := open[i.Subject]; {
 		case i.lostHolder != "":
 			open[i.lostHolder] = i
-		case i.Kind == fsm.MemberLost && last != nil && last.lostHolder == i.Subject && i.At-last.At < seriesGapMs &&
-			i.Since < last.At+blameBeforeMs: // a holder that was merely slow keeps reporting after its failover
+		case i.Kind == fsm.MemberLost && last != nil && causedFailover(i, last):
 			last.Since = i.Since
 			return true
 		case i.Kind == fsm.MemberLost:
@@ -176,6 +175,12 @@ func mergeMemberOutages(list []*incident) []*incident {
 		}
 		return false
 	})
+}
+
+// causedFailover reports whether a member's loss is the reason for an earlier incident, in which it lost the lease.
+func causedFailover(loss, failover *incident) bool {
+	silentByThen := loss.Since < failover.At+blameBeforeMs // a holder that was merely slow keeps reporting
+	return failover.lostHolder == loss.Subject && loss.At-failover.At < seriesGapMs && silentByThen
 }
 
 // addMissedSlots attributes missed slots to the incidents that explain them. The rest become incidents of their own.

@@ -21,7 +21,9 @@ func (l *lastKnownAlerts) record(s *Snapshot, current []wire.Alert) {
 	defer l.mu.Unlock()
 	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.isSilent(a.Member) })
 	for _, a := range current {
-		if t := alert.Of(a.Code); s.Peers[a.Member].Alive && a.Severity != wire.Info && !t.Silence && !t.Lapses && !t.Past {
+		t := alert.Of(a.Code)
+		outlastsSilence := !t.Silence && !t.Lapses && !t.Past
+		if s.Peers[a.Member].Alive && a.Severity != wire.Info && outlastsSilence {
 			l.alerts = append(l.alerts, a)
 		}
 	}

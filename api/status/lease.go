@@ -147,9 +147,11 @@ func (s *Snapshot) inferredReason() string {
 // holderSilent reports whether the lease is held by another member whose reports have stopped.
 func (s *Snapshot) holderSilent() bool {
 	holder := s.State.Lease.Holder
+	if !s.Held() || holder == s.Self || s.receivesNoGossip(s.Self) {
+		return false
+	}
 	seen := s.Peers[holder].Seen
-	return s.Held() && holder != s.Self && !s.receivesNoGossip(s.Self) &&
-		(seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
+	return seen.IsZero() || s.Now.Sub(seen) > control.Fresh
 }
 
 func (s *Snapshot) silenceText() string {

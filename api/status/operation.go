@@ -54,7 +54,10 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Unknown = t.Unknown
 		view.Auto = t.Auto
 		view.Avoid = t.Avoid
-		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
+		view.Limit = format.Length(t.Limit)
+		view.Keep = format.Length(t.Keep)
+		view.Canceling = t.Cancel
+		view.Why = t.Why
 		if t.Given {
 			// the id is not in the catalog
 			view.Backup = ""
@@ -85,7 +88,9 @@ func crashText(r *fsm.Roll) string {
 }
 
 func addRoll(view *wire.Operation, r *fsm.Roll) {
-	view.Members, view.Limit, view.TakeOver = r.Members, (time.Duration(r.Limit) * time.Millisecond).String(), r.TakeOver
+	view.Members = r.Members
+	view.Limit = (time.Duration(r.Limit) * time.Millisecond).String()
+	view.TakeOver = r.TakeOver
 	view.Done = r.Done
 	view.Undone = r.Undone
 	view.Fault = r.Fault

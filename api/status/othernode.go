@@ -13,7 +13,9 @@ import (
 func (s *Snapshot) otherNode() wire.OtherNode {
 	other := wire.OtherNode{Seen: s.sawDoubleSigning(), Blind: !slices.ContainsFunc(s.State.MemberIDs(), s.watchesChain)}
 	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
-		other.Seen, other.Block, other.SignedAt = true, block.Num, format.Slot(block.Slot)
+		other.Seen = true
+		other.Block = block.Num
+		other.SignedAt = format.Slot(block.Slot)
 	}
 	if policy, key := s.policy(); policy != nil && policy.Voted != 0 && key != "" && s.finalizerKeyOwner(key) == "" {
 		other.VotedAt = voteTime(policy.Voted)

@@ -194,7 +194,8 @@ func (s *Snapshot) replacementFinalizer(current string) (id, key string) {
 	}
 	for _, id := range ids {
 		r := s.Peers[id].Report
-		if id == current || !s.nodeRunning(id) || r.Leaving || r.Finality.Stopping || !r.Finality.MayTakeVote() {
+		stopping := r.Leaving || r.Finality.Stopping
+		if id == current || !s.nodeRunning(id) || stopping || !r.Finality.MayTakeVote() {
 			continue
 		}
 		for _, key := range s.State.Members[id].Finalizers {

@@ -22,8 +22,11 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	if s.Standing() != "" {
 		return nil
 	}
-	if _, lost := s.chainIsolation(); lost || (!s.Held() && len(s.Serving()) == 0) ||
-		s.stateIsStale() || s.receivesNoGossip(s.Self) {
+	_, chainLost := s.chainIsolation()
+	if chainLost || (!s.Held() && len(s.Serving()) == 0) {
+		return nil
+	}
+	if s.stateIsStale() || s.receivesNoGossip(s.Self) {
 		return nil
 	}
 	for _, id := range s.State.MemberIDs() {

@@ -78,8 +78,8 @@ func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	maybeMissing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		m := s.State.Members[id]
 		// An upgrade installs the version on all its members before switching any of them.
-		staged := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag && m.Joined <= last.Started &&
-			slices.Contains(last.Roll.Members, id)
+		unfinished := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag
+		staged := unfinished && m.Joined <= last.Started && slices.Contains(last.Roll.Members, id)
 		return !m.HasNode() || s.State.Homes[id].Runs.Tag == tag || staged
 	})
 	if len(maybeMissing) > 0 && tag != configuredTag {
@@ -97,7 +97,8 @@ func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 		h := s.Homes[id]
 		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
 		failedTrial := h.Trial.Failed && h.Trial.Operation == o.ID
-		if previous != "" && (tag == "" || tag == previous) && (shouldRollBack(s, o) || failedTrial) {
+		fitsCommand := previous != "" && (tag == "" || tag == previous) // one command has one tag
+		if fitsCommand && (shouldRollBack(s, o) || failedTrial) {
 			tag = previous
 			members = append(members, id)
 			upgrade = max(upgrade, o.ID)

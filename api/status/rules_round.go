@@ -140,8 +140,10 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	from := start - blameAfterMs
 	until := start + chain.WindowSlots*chain.SlotMillis + blameAfterMs
 	r := s.lastRefusal()
-	if r == nil || r.At < wire.FormatMillis(from) || r.At > wire.FormatMillis(until) ||
-		r.Reason == refusalNoLease || r.Reason == refusalClosed {
+	if r == nil || r.At < wire.FormatMillis(from) || r.At > wire.FormatMillis(until) {
+		return nil
+	}
+	if r.Reason == refusalNoLease || r.Reason == refusalClosed {
 		return nil
 	}
 	return r
