@@ -1,4 +1,6 @@
 // Package snapshotfile finds a chain snapshot in a file as it is commonly published: compressed, in a .tar, or both.
+//
+// Numbered facts, such as fact 67, are in docs/design/nodeos.md.
 package snapshotfile
 
 import (

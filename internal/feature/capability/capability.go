@@ -1,6 +1,8 @@
 // Package capability declares optional methods that cannot be added to interfaces already released. Controllers detect
 // them at run time, and skip any rule whose method is missing, so older implementations keep working. A manager must
 // implement them all, which package wiring enforces.
+//
+// Tags like [L15] refer to the rules in docs/design/lease.md.
 package capability
 
 import (

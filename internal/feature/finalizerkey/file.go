@@ -91,7 +91,10 @@ func Generated(home string) (p Public, ok bool) {
 // without a key. Earlier releases put that key into the template.
 func Dropped(home, previous, next string) string {
 	generated, ok := Generated(home)
-	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
+	if !ok || generated.Separate || Exists(home) {
+		return ""
+	}
+	if len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
 		return ""
 	}
 	return Line(previous, generated.Key)

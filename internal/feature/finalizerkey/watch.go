@@ -74,7 +74,10 @@ func (s Sample) hasQuorumAlone(key string) bool {
 // the key was seen voting, the node must be in sync with an advancing chain, unless the chain cannot advance without
 // that key.
 func (s Sample) CanConfirm(key string, standing Standing) bool {
-	return s.Current() || (s.Now != 0 && !s.Syncing && (standing != Taken || s.quorumNeeds(key)))
+	if s.Current() {
+		return true
+	}
+	return s.Now != 0 && !s.Syncing && (standing != Taken || s.quorumNeeds(key))
 }
 
 // quorumNeeds reports whether the other finalizers that voted for the latest blocks lack a quorum without the key.

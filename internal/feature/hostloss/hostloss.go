@@ -258,8 +258,9 @@ func (l *loss) checkBackups() {
 	for id, plan := range l.State.Plans {
 		able := func(s *fsm.State, member string) bool {
 			known := l.Peers[member].Report.Repositories
-			return s.Members[member].HasNode() && member != s.Lease.Holder && cmp.Or(plan.Task.Member, member) == member &&
-				(known == nil || slices.Contains(known, plan.Task.Repository))
+			hasRepository := known == nil || slices.Contains(known, plan.Task.Repository)
+			planAllows := cmp.Or(plan.Task.Member, member) == member
+			return s.Members[member].HasNode() && member != s.Lease.Holder && planAllows && hasRepository
 		}
 		if !plan.Disabled && plan.Name == fsm.KindBackup && l.leavesNobodyAble(able) {
 			stranded = append(stranded, id)

@@ -110,7 +110,7 @@ func (k *keeper) loop() (code int) {
 		case m, running := <-k.manager.incoming():
 			if running {
 				k.handle(m)
-			} else if code, final := k.managerExited(); final {
+			} else if code, final := k.handleManagerExit(); final {
 				return code
 			}
 		case <-k.restart:
@@ -199,8 +199,8 @@ func (k *keeper) expectPing() {
 	k.pingTimeout = time.After(limit)
 }
 
-// managerExited schedules the next manager, or returns the exit code if there will be none.
-func (k *keeper) managerExited() (code int, final bool) {
+// handleManagerExit schedules the next manager, or returns the exit code if there will be none.
+func (k *keeper) handleManagerExit() (code int, final bool) {
 	m := k.manager
 	k.manager = nil
 	k.pingTimeout = nil
@@ -214,7 +214,8 @@ func (k *keeper) managerExited() (code int, final bool) {
 	}
 	code, signal := m.Exit()
 	// A failed start is worth retrying only while a node is running.
-	cannotStart := !m.ready && (!k.wasReady || (signal == 0 && (k.node == nil || code == exitUsage)))
+	retryIsFutile := signal == 0 && (k.node == nil || code == exitUsage)
+	cannotStart := !m.ready && (!k.wasReady || retryIsFutile)
 	switch {
 	case signal == SignalStop: // it was signaled before it had installed its handlers
 		return 0, true

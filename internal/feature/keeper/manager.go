@@ -56,7 +56,9 @@ func (k *keeper) startManager() (*managerProcess, error) {
 		return nil, err
 	}
 	cmd := k.command(context.Background())
-	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdout, os.Stderr, []*os.File{theirs}
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	cmd.ExtraFiles = []*os.File{theirs}
 	if m.Process, err = child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL}); err != nil {
 		_ = m.conn.Close()
 		return nil, err

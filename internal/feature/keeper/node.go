@@ -57,7 +57,9 @@ func startNode(m message) (*keptNode, error) {
 		n.close()
 		return nil, err
 	}
-	n.process, n.PID, n.Started = p, p.PID(), time.Now()
+	n.process = p
+	n.PID = p.PID()
+	n.Started = time.Now()
 	return n, nil
 }
 

@@ -5,6 +5,8 @@
 // until a new manager adopts the node. It makes no production decisions, and writes no files.
 //
 // Read keeper.go for the keeper's side, and link.go for the manager's.
+//
+// Tags like [L10] refer to the rules in docs/design/lease.md.
 package keeper
 
 import (

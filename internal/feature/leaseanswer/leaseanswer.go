@@ -1,5 +1,7 @@
 // Package leaseanswer defines the rules for the lease that a leader returns in response to an extension request [S16].
 // That lease is committed, so the holder need not wait for its own log write.
+//
+// Tags like [S16] refer to the rules in docs/design/lease.md.
 package leaseanswer
 
 import "roundtable/fsm"

@@ -115,8 +115,10 @@ func lacksArchive(own, other uint32) bool {
 // HasBlocksOf reports whether o is known to have every block that other has. If not, o may answer "unknown block"
 // where other would not. The exact block at which traces begin is never known.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
-	return o != nil && other != nil && other.Features&Traces == 0 &&
-		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
+	if o == nil || other == nil || other.Features&Traces != 0 {
+		return false
+	}
+	return o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
 }
 
 // Answers reports whether o serves path the same way as the Offer "like", even if it lacks unrelated features.

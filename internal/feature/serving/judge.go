@@ -82,7 +82,9 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 		j.behindSince = in.Now
 	}
 
-	v.CaughtUp = in.Down == "" && j.Sync.CaughtUp(in.Node, newest, in.Now)
+	if in.Down == "" {
+		v.CaughtUp = j.Sync.Observe(in.Node, newest, in.Now)
+	}
 	switch {
 	case in.Down != "":
 		v.Problem = in.Down

@@ -50,8 +50,9 @@ type Sync struct {
 // Proven reports whether the process that started at this time is known to have caught up.
 func (s *Sync) Proven(started time.Time) bool { return !started.IsZero() && s.Mark.At.After(started) }
 
-// CaughtUp evaluates a new observation of the node. others is the highest head among the members in service, or 0.
-func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
+// Observe records a new observation of the node, and reports whether it has caught up. others is the highest head among
+// the members in service, or 0.
+func (s *Sync) Observe(n Node, others uint32, now time.Time) (caughtUp bool) {
 	if n.Head.Slot == 0 {
 		return s.Proven(n.Started)
 	}
@@ -60,7 +61,8 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 		s.headAt = now
 	}
 	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
-	isGaining := s.isGaining(n.Started, lag, now)
+	s.recordLag(n.Started, lag, now)
+	isGaining := now.Sub(s.gainedAt) < steadyTime
 	if s.Proven(n.Started) {
 		if lag > maxLiveHeadAge && now.Sub(s.headAt) >= steadyTime {
 			s.Mark.Halted = n.Head.Num
@@ -80,8 +82,8 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	return (atTip && others == n.Head.Num) || (steady && s.Mark.Halted == n.Head.Num)
 }
 
-// isGaining reports whether the node has recently reduced its lag.
-func (s *Sync) isGaining(started time.Time, lag time.Duration, now time.Time) bool {
+// recordLag keeps track of when the node last reduced its lag.
+func (s *Sync) recordLag(started time.Time, lag time.Duration, now time.Time) {
 	switch {
 	case !started.Equal(s.started) || s.since.IsZero():
 		s.started = started
@@ -94,5 +96,4 @@ func (s *Sync) isGaining(started time.Time, lag time.Duration, now time.Time) bo
 	default:
 		s.lag = max(s.lag, lag)
 	}
-	return now.Sub(s.gainedAt) < steadyTime
 }

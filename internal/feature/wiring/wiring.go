@@ -1,6 +1,8 @@
 // Package wiring creates the cluster and controllers of a manager or simulated member. If an option or method is
 // missing, the underlying constructors disable the rule that needs it, for backward compatibility. These
 // wrappers return an error instead.
+//
+// Tags like [L6] refer to the rules in docs/design/lease.md.
 package wiring
 
 import (

@@ -74,7 +74,8 @@ func Start(cmd *exec.Cmd, o Options) (*Process, error) {
 	started := make(chan error)
 	go func() {
 		// The kernel sends the death signal when the thread that forked exits, not the process. While this goroutine
-		// holds the thread, no other goroutine can lock and terminate it [L10].
+		// holds the thread, no other goroutine can lock and terminate it
+		// ([L10] in docs/design/lease.md).
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := o.start(cmd)

@@ -105,10 +105,10 @@ func OfText(text string) Kind {
 }
 
 func isUntrusted(err error) bool {
-	return has[tls.RecordHeaderError](err) || has[*tls.CertificateVerificationError](err) ||
-		has[tls.AlertError](err) || has[x509.UnknownAuthorityError](err) || has[x509.HostnameError](err) ||
-		has[x509.CertificateInvalidError](err) ||
-		strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
+	badCertificate := has[*tls.CertificateVerificationError](err) || has[x509.UnknownAuthorityError](err) ||
+		has[x509.HostnameError](err) || has[x509.CertificateInvalidError](err)
+	badHandshake := has[tls.RecordHeaderError](err) || has[tls.AlertError](err)
+	return badCertificate || badHandshake || strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
 }
 
 func isUnreachable(err error) bool {

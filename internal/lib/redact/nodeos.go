@@ -44,5 +44,6 @@ func MayHoldKey(s string) bool {
 		}
 		return false
 	}
-	return has('K', "KEY:", "5K") || has('V', "PVT_") || has('J', "5J") || has('H', "5H") || has('N', optionsLine)
+	hasKey := has('K', "KEY:", "5K") || has('V', "PVT_") || has('J', "5J") || has('H', "5H")
+	return hasKey || has('N', optionsLine)
 }
