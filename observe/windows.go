@@ -128,7 +128,9 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 		w.Provisional = true
 		a.open[w.First] = 0
 		a.windows = slices.Insert(a.windows, 0, w)
-		a.total.Due, a.total.Signed, a.total.Missed = a.total.Due+w.Due, a.total.Signed+w.Signed, a.total.Missed+w.Missed
+		a.total.Due += w.Due
+		a.total.Signed += w.Signed
+		a.total.Missed += w.Missed
 	}
 	a.recount(b, b.finalSlot(v))
 	a.windows = a.windows[:min(len(a.windows), maxWindows)]
