@@ -193,6 +193,9 @@ func (c *snapshotRestores) withDeadline(ctx context.Context) (_ context.Context,
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()
 	c.cancel = cancel
+	if !c.local.Strict { // the extensions of an earlier process were not saved
+		c.local.Deadline = max(c.local.Deadline, c.now().UnixMilli()+c.local.Task.Limit)
+	}
 	c.mu.Unlock()
 	check := func() {
 		o := c.Local()
