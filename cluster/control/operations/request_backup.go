@@ -175,9 +175,13 @@ func repositoryHint(known []string) string {
 }
 
 func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
-	switch known := m.repositories(); {
+	known := m.repositories()
+	isHolder := s.Lease.Open() && s.Lease.Holder == t.Member
+	switch {
 	case t.Given:
-	case (kind == fsm.KindRestore || kind == fsm.KindBackup) && s.Lease.Open() && s.Lease.Holder == t.Member:
+	case kind == fsm.KindRestore && isHolder && s.OnlyNode() != "":
+		return "no other node can take over; to accept the downtime, restore a chain snapshot with --snapshot"
+	case (kind == fsm.KindRestore || kind == fsm.KindBackup) && isHolder:
 		return "hand production over first: roundtable handoff --wait"
 	case !slices.Contains(known, t.Repository):
 		return repositoryHint(known)

@@ -247,3 +247,17 @@ func TestOnlyAStoredPlanKeepsAJitterBeyondItsInterval(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAHolderWithAStandbyIsToldToHandOver(t *testing.T) {
+	s, peers := world()
+	m := newMachine(t, newGroup(s, peers), "a", incA)
+	task := fsm.Task{Member: "a", Repository: "main"}
+	if got, want := m.taskHint(s, fsm.KindRestore, task), "roundtable handoff"; !strings.Contains(got, want) {
+		t.Errorf("with standbys: got %q, want %q in it", got, want)
+	}
+	delete(s.Members, "b")
+	delete(s.Members, "c")
+	if got, want := m.taskHint(s, fsm.KindRestore, task), "--snapshot"; !strings.Contains(got, want) {
+		t.Errorf("the only node: got %q, want %q in it", got, want)
+	}
+}
