@@ -178,18 +178,32 @@ func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec
 		return
 	}
 	v.Passed = "it can run " + program
-	for mode, paths := range map[uint32][]string{unix.R_OK: job.Command.Read, unix.W_OK: job.Command.Write} {
-		for _, path := range paths {
-			if err := unix.Access(path, mode); err != nil {
-				v.Warning = "it cannot use " + path + ": " + err.Error()
-				v.Hint = "give the manager's user access to that path"
-			}
+	v.checkAccess(job.Command, command.Unconfined())
+}
+
+// checkAccess warns of the paths that a program cannot use. unconfined is why it can use too much, or "".
+func (v *Verdict) checkAccess(run *spec.Command, unconfined string) {
+	warnings := slices.Concat(unusablePaths(run.Read, unix.R_OK), unusablePaths(run.Write, unix.W_OK))
+	var hints []string
+	if len(warnings) > 0 {
+		hints = append(hints, "give the manager's user access to that path")
+	}
+	if unconfined != "" {
+		warnings = append(warnings, "its program could read the manager's keys: "+unconfined)
+		hints = append(hints, "use a kernel with Landlock and seccomp, or run only programs that you trust")
+	}
+	v.Warning = strings.Join(warnings, "; ")
+	v.Hint = strings.Join(hints, "; ")
+}
+
+// unusablePaths returns a warning for each path that this user cannot access in the given mode.
+func unusablePaths(paths []string, mode uint32) (warnings []string) {
+	for _, path := range paths {
+		if err := unix.Access(path, mode); err != nil {
+			warnings = append(warnings, "it cannot use "+path+": "+err.Error())
 		}
 	}
-	if why := command.Unconfined(); why != "" {
-		v.Warning = "its program could read the manager's keys: " + why
-		v.Hint = "use a kernel with Landlock and seccomp, or run only programs that you trust"
-	}
+	return warnings
 }
 
 // CheckLastResort checks the outside APIs and the key of an enabled [last_resort].
