@@ -121,7 +121,9 @@ func (c RemoveToken) apply(s *State, e Entry) error {
 
 func (c PutInvite) apply(s *State, e Entry) error {
 	n := c.Invite
-	n.Created, n.Used, n.Actor = e.At, 0, clip(e.Actor)
+	n.Created = e.At
+	n.Used = 0
+	n.Actor = clip(e.Actor)
 	_, known := s.Invites[n.ID]
 	_, member := s.Members[n.Member]
 	switch {

@@ -64,6 +64,7 @@ type Stored struct {
 }
 
 func (c Stored) check(chain string) error {
+	negativeSize := c.Size < 0 || c.Data < 0 || c.Stored < 0
 	switch {
 	case !isSHA256(c.ChainID):
 		return ErrBackup.with("malformed chain ID %q", clip(c.ChainID))
@@ -71,7 +72,7 @@ func (c Stored) check(chain string) error {
 		return ErrBackup.with("it belongs to chain %s, but the cluster is on chain %s", c.ChainID, chain)
 	case c.Head == 0 || c.First > c.Head || c.LIB > c.Head:
 		return ErrBackup.with("inconsistent block numbers: first %d, head %d, last irreversible %d", c.First, c.Head, c.LIB)
-	case c.Files < 1 || c.Size < 0 || c.Data < 0 || c.Stored < 0 || c.HeadTime < 0:
+	case c.Files < 1 || negativeSize || c.HeadTime < 0:
 		return ErrBackup.with("a count, size or time is out of range: %d files, %d bytes, head time %d",
 			c.Files, c.Size, c.HeadTime)
 	case !isSHA256(c.Manifest), c.HeadID != "" && !isSHA256(c.HeadID), len(c.Version) > maxNameLength:
@@ -111,8 +112,9 @@ func (s *State) wasDropped(id string) bool {
 // one.
 func (s *State) Newest(b Backup) bool {
 	for id, other := range s.Backups { // order does not matter for an existence check
-		if id != b.ID && other.State == BackupDone && other.Repository == b.Repository && other.Copies == b.Copies &&
-			cmp.Or(cmp.Compare(other.Created, b.Created), cmp.Compare(id, b.ID)) > 0 {
+		sameSeries := other.Repository == b.Repository && other.Copies == b.Copies
+		newer := cmp.Or(cmp.Compare(other.Created, b.Created), cmp.Compare(id, b.ID)) > 0
+		if id != b.ID && other.State == BackupDone && sameSeries && newer {
 			return false
 		}
 	}
@@ -165,7 +167,9 @@ const maxBackupID = 64
 // and folders.
 func isValidBackupID(text string) bool {
 	return text != "" && len(text) <= maxBackupID && text[0] != '-' && !strings.ContainsFunc(text, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-'
+		letter := r >= 'a' && r <= 'z'
+		digit := r >= '0' && r <= '9'
+		return !letter && !digit && r != '-'
 	})
 }
 

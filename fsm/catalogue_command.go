@@ -60,8 +60,9 @@ func (c PutBackup) apply(s *State, e Entry) error {
 	part, ok := step.Part(step.Assignee)
 	found := Backup{ID: b.ID, Repository: b.Repository, State: BackupExpired, Created: max(e.At, 1), Why: "nobody knew it"}
 	_, known := s.Condemned(b.Repository, b.ID)
+	sweepsUnknown := ok && step.Name == StepSweep && o.Task.Unknown
 	switch {
-	case !ok || part.Ended != 0 || (step.Name != StepScan && (step.Name != StepSweep || !o.Task.Unknown)):
+	case !ok || part.Ended != 0 || (step.Name != StepScan && !sweepsUnknown):
 		return ErrStep.with("operation %d is not scanning a repository or sweeping unknown backups", c.Operation)
 	case c.Incarnation == "" || s.Members[part.Member].Incarnation != c.Incarnation:
 		return ErrIncarnation.with("%q now has a different incarnation", part.Member)
@@ -80,7 +81,9 @@ func (c PutBackup) apply(s *State, e Entry) error {
 		return ErrCatalogue.with("it already holds %d backups, and none has failed or expired", len(s.Backups))
 	}
 	if step.Name == StepScan {
-		if (b.Copies != CopiesData && b.Copies != CopiesSnapshot) || (b.Member != "" && !isValidName(b.Member)) || b.Created < 0 || b.Ended < 0 {
+		knownContent := b.Copies == CopiesData || b.Copies == CopiesSnapshot
+		validMember := b.Member == "" || isValidName(b.Member)
+		if !knownContent || !validMember || b.Created < 0 || b.Ended < 0 {
 			return ErrBackup.with("%q has a malformed description: content %q, created at %d by %q",
 				b.ID, clip(b.Copies), b.Created, clip(b.Member))
 		}

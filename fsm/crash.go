@@ -96,6 +96,8 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
-	return r.Upgrade != nil && ok && last.Crashed() && r.Upgrade.Tag == previous && s.Homes[member].Runs.Tag == previous &&
-		s.VersionInUse() >= crashSince
+	if r.Upgrade == nil || !ok || !last.Crashed() {
+		return false
+	}
+	return r.Upgrade.Tag == previous && s.Homes[member].Runs.Tag == previous && s.VersionInUse() >= crashSince
 }

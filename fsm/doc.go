@@ -9,4 +9,8 @@
 // long operations).
 //
 // "Since version N" in a comment gives the entry version that introduced a command or field (see EntryVersion).
+// The tags [S1] and [L1] and their like are defined in docs/design/lease.md, and [J1] to [J8] in docs/design/jobs.md.
+//
+// An incarnation is one process of a member's manager, and an epoch is the number of a lease. A roll is an operation
+// that changes the nodes in turn, and a task is one that works on backups. A firing is one run of a job or a plan.
 package fsm

@@ -34,8 +34,13 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 // record adds a line to the history. Until the log has a version 6 entry, a member may run an older binary, so record
 // must behave like it: store no details, and keep only recent lines.
 func (s *State) record(e Entry, line Event) {
-	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
-	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)
+	line.Index = e.Index
+	line.At = e.At
+	line.By = clip(e.By)
+	line.Actor = clip(e.Actor)
+	line.Kind = clip(line.Kind)
+	line.Subject = clip(line.Subject)
+	line.Text = clip(line.Text)
 	if s.Level < detailsVersion {
 		line.Data = Details{}
 		s.History = appendBounded(s.History, line, maxHistory)

@@ -21,8 +21,10 @@ func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
 	onlyNew := func(cause Cause) bool {
 		return o.partAt(StepRestart, member).Has(cause) && !o.partAt(StepUndo, member).Has(cause)
 	}
-	refused = onlyNew(CauseRejected) || (failedBefore && o.fixedByRollback(member)) ||
-		len(o.Roll.Crashed) > 0 || (onlyNew(CauseCrashed) && s.useVersion(crashSince))
+	refused = onlyNew(CauseRejected) || (failedBefore && o.fixedByRollback(member)) || len(o.Roll.Crashed) > 0
+	if !refused && onlyNew(CauseCrashed) {
+		refused = s.useVersion(crashSince)
+	}
 	h := s.Homes[member]
 	if refused {
 		h.Refused = config

@@ -170,7 +170,9 @@ func (s *State) forgetMember(e Entry, id string) {
 		}
 		if o.Roll != nil {
 			r := *o.Roll
-			r.Members, r.Done, r.Undone = listWithout(r.Members, id), listWithout(r.Done, id), listWithout(r.Undone, id)
+			r.Members = listWithout(r.Members, id)
+			r.Done = listWithout(r.Done, id)
+			r.Undone = listWithout(r.Undone, id)
 			r.Before, r.Configs = without(r.Before, id), without(r.Configs, id)
 			o.Roll = &r
 		} else {

@@ -172,7 +172,10 @@ func (c PutJob) apply(s *State, e Entry) error {
 	if c.Spec.Keep != j.Spec.Keep && len(j.Items) > 0 && s.useVersion(liveKeepSince) {
 		j.changeKeep(c.Spec.Keep)
 	}
-	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, clip(e.Actor)
+	j.Spec = c.Spec
+	j.File = c.File
+	j.Revision = e.Index
+	j.Actor = clip(e.Actor)
 	if !known && c.File != nil {
 		s.markPreexistingJob(&j, e)
 	}
@@ -186,8 +189,9 @@ func (c PutJob) check(s *State, e Entry) error {
 		return err
 	}
 	_, member := s.Members[e.By]
+	fromMember := member && e.Actor == ""
 	switch old := s.Jobs[c.Spec.ID]; {
-	case c.File != nil && (!member || e.Actor != "" || c.File.Digest == "" || len(c.File.Digest) > maxJobDigest):
+	case c.File != nil && (!fromMember || c.File.Digest == "" || len(c.File.Digest) > maxJobDigest):
 		return ErrJob.with("only a member can offer a job file, and the digest can have at most %d bytes", maxJobDigest)
 	case c.File == nil && c.Spec.HasProgram:
 		return ErrJobProgram.with("%q", c.Spec.ID)

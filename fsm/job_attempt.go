@@ -203,7 +203,8 @@ func (c ReportAttempt) apply(s *State, e Entry) error {
 		return err
 	}
 	a := *p.Attempt
-	if c.Cursor > p.Cursor || c.Progress > a.Progress || len(c.Items) > 0 || (c.State != "" && c.State != j.State) {
+	stateChanged := c.State != "" && c.State != j.State
+	if c.Cursor > p.Cursor || c.Progress > a.Progress || len(c.Items) > 0 || stateChanged {
 		a.Advanced = e.At
 	}
 	a.Order = c.Order
@@ -293,7 +294,9 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	case EndLater:
 		p.Laters++
 		if last.Works {
-			p.Failures, p.FailedOn, j.Failures = 0, "", 0
+			p.Failures = 0
+			p.FailedOn = ""
+			j.Failures = 0
 			s.recordJobHealth(j, e, "")
 		}
 	case EndError:

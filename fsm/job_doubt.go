@@ -27,15 +27,20 @@ func (j Job) Unsettled() bool { return j.InDoubt() || (j.Firing != nil && j.Firi
 // DoubtExpires reports whether the job's firing is in doubt but may be skipped once it is late. That is the case if it
 // has no transaction and the schedule will fire again.
 func (j Job) DoubtExpires() bool {
-	return j.InDoubt() && j.Firing.Tx == nil && j.Firing.Trigger.Kind == TriggerSchedule &&
-		j.Spec.When.Periodic() && !j.Spec.CatchUp
+	if !j.InDoubt() || j.Firing.Tx != nil {
+		return false
+	}
+	return j.Firing.Trigger.Kind == TriggerSchedule && j.Spec.When.Periodic() && !j.Spec.CatchUp
 }
 
 // MayHaveFired reports whether the job may have fired in the lost part of the log.
 func (j Job) MayHaveFired() bool {
 	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
-	return (j.Firing != nil && mayRepeat(j.Firing.Trigger)) || slices.ContainsFunc(j.Queue, mayRepeat) ||
-		j.Unproven || (!j.Disabled && j.dueInLostLog())
+	firingMayRepeat := j.Firing != nil && mayRepeat(j.Firing.Trigger)
+	if firingMayRepeat || slices.ContainsFunc(j.Queue, mayRepeat) {
+		return true
+	}
+	return j.Unproven || (!j.Disabled && j.dueInLostLog())
 }
 
 // dueInLostLog reports whether the next scheduled firing may have been due in the lost part of the log.

@@ -400,8 +400,13 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 		j.endRemoval(f, r.Outcome, e.At)
 		return
 	}
-	r.Firing, r.Trigger, r.Request, r.Attempts = j.NextFiring(), f.Trigger.Kind, f.Trigger.Index, f.Attempts
-	r.Ended, r.Took, r.Text = e.At, max(e.At-f.Started, 0), jobText(f.Text, maxJobText)
+	r.Firing = j.NextFiring()
+	r.Trigger = f.Trigger.Kind
+	r.Request = f.Trigger.Index
+	r.Attempts = f.Attempts
+	r.Ended = e.At
+	r.Took = max(e.At-f.Started, 0)
+	r.Text = jobText(f.Text, maxJobText)
 	if f.Attempts > 0 {
 		r.Runner = j.Runner
 	}

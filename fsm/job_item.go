@@ -114,7 +114,9 @@ func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
 			j.Items[other].Problem = ""
 		}
 		item := &j.Items[i]
-		item.Failures, item.Tried, item.Problem = item.Failures+1, at, jobText(f.Text, maxJobText)
+		item.Failures = item.Failures + 1
+		item.Tried = at
+		item.Problem = jobText(f.Text, maxJobText)
 	}
 }
 

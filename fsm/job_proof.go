@@ -145,7 +145,8 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	if j.InDoubt() && s.VersionInUse() < outageSince { // the cause may be an outage that is later than the stored mark
 		span.Until = max(span.Until, max(f.Started, s.MajorityStarted())+inclusionWindow)
 	}
-	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "" || (when.After != 0 && j.Succeeded != 0)) {
+	dueByTime := when.Every != 0 || when.Cron != "" || (when.After != 0 && j.Succeeded != 0)
+	if f.Trigger.Kind == TriggerSchedule && dueByTime {
 		span.Since = max(span.Since, j.earliestDue(f.Trigger)-clockMargin)
 	}
 	if f.Tx != nil {

@@ -110,7 +110,10 @@ func (c PutWorker) apply(s *State, e Entry) error {
 			return cmp.Compare(s.Workers[a].Seen, s.Workers[b].Seen)
 		}))
 	}
-	w.Can, w.Actor, w.Via, w.Seen = c.Can, clip(e.Actor), e.By, e.At
+	w.Can = c.Can
+	w.Actor = clip(e.Actor)
+	w.Via = e.By
+	w.Seen = e.At
 	s.Workers = withKey(s.Workers, c.Name, w)
 	return nil
 }

@@ -88,7 +88,10 @@ func (o Operation) Current() Step {
 // Disruptive reports whether the operation moves or may stop production. Only one such operation runs at a time, except
 // for a handoff that belongs to a rolling operation.
 func (o Operation) Disruptive() bool {
-	return o.Kind == KindHandoff || (o.Rolling() && disruptive(o.Kind, o.Current().Name)) || (o.Task != nil && stepStopsNodes(o.Current().Name))
+	if o.Kind == KindHandoff {
+		return true
+	}
+	return (o.Rolling() && disruptive(o.Kind, o.Current().Name)) || (o.Task != nil && stepStopsNodes(o.Current().Name))
 }
 
 // Operation looks up an operation by id.
@@ -191,7 +194,8 @@ func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, ""
 func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o := Operation{ID: e.Index, Kind: c.Name, Parent: c.Parent, By: e.By, Actor: clip(e.Actor), Started: e.At, Outcome: Running, Deadline: c.Deadline}
 	o.Strict = c.Strict
-	if nextTaskSteps[c.Name] != nil && c.Task != nil && c.Roll == nil && c.Handoff == nil && c.Parent == 0 {
+	onlyTask := c.Task != nil && c.Roll == nil && c.Handoff == nil
+	if nextTaskSteps[c.Name] != nil && onlyTask && c.Parent == 0 {
 		if c.Task.Plan != plan {
 			return ErrAsked.with("a plan's %s can only be started with %s", c.Name, FirePlan{}.Kind())
 		}
@@ -206,7 +210,8 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		s.addHistory(e, "operation.started", o.Task.Member, "%s %d %s", o.Kind, o.ID, where)
 		return nil
 	}
-	if nextSteps[c.Name] != nil && c.Roll != nil && c.Task == nil && c.Handoff == nil && c.Parent == 0 {
+	onlyRoll := c.Roll != nil && c.Task == nil && c.Handoff == nil
+	if nextSteps[c.Name] != nil && onlyRoll && c.Parent == 0 {
 		if err := s.startRolling(c, e, &o); err != nil {
 			return err
 		}
@@ -237,7 +242,8 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	if err := checkDeadline(e, c.Deadline); err != nil {
 		return err
 	}
-	if c.Name != KindHandoff || c.Handoff == nil || c.Roll != nil || c.Task != nil || c.Queue {
+	onlyHandoff := c.Handoff != nil && c.Roll == nil && c.Task == nil
+	if c.Name != KindHandoff || !onlyHandoff || c.Queue {
 		return ErrOperation.with("unknown kind %q", c.Name)
 	}
 	if p, _ := s.Operation(c.Parent); c.Parent != 0 && (p.Handoff != nil || !p.Disruptive()) {
@@ -360,7 +366,9 @@ func (s *State) moveOperation(e Entry, id uint64, from, to, assignee string, dea
 
 func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, reason string) error {
 	if err := s.changeOperation(id, step, func(o *Operation) {
-		o.Outcome, o.Reason, o.Ended = outcome, clip(reason), e.At
+		o.Outcome = outcome
+		o.Reason = clip(reason)
+		o.Ended = e.At
 	}); err != nil {
 		return err
 	}

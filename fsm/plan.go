@@ -282,7 +282,8 @@ func (p Plan) hasNextDue(c FirePlan) bool {
 
 // start starts the plan's operation; its id is this entry's index.
 func (p Plan) start(c StartOperation, s *State, e Entry) error {
-	if c.Name != p.Name || c.Task == nil || c.Handoff != nil || c.Roll != nil || c.Parent != 0 {
+	onlyTask := c.Task != nil && c.Handoff == nil && c.Roll == nil
+	if c.Name != p.Name || !onlyTask || c.Parent != 0 {
 		return ErrPlan.with("%q can only start a %s", p.ID, p.Name)
 	}
 	requested := *c.Task
@@ -303,7 +304,12 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 
 // sameTask reports whether two tasks are the same request, and both have an empty Avoid list.
 func sameTask(a, b Task) bool {
-	return a.Member == b.Member && a.Repository == b.Repository && a.Copies == b.Copies && a.Backup == b.Backup && a.Trial == b.Trial &&
-		a.Downtime == b.Downtime &&
-		a.Unknown == b.Unknown && a.Auto == b.Auto && a.Plan == b.Plan && a.Keep == b.Keep && a.Limit == b.Limit && len(a.Avoid)+len(b.Avoid) == 0
+	sameSubject := a.Member == b.Member && a.Repository == b.Repository && a.Copies == b.Copies && a.Backup == b.Backup
+	sameOptions := a.Trial == b.Trial && a.Downtime == b.Downtime && a.Unknown == b.Unknown
+	sameOrigin := a.Auto == b.Auto && a.Plan == b.Plan
+	sameLimits := a.Keep == b.Keep && a.Limit == b.Limit
+	if !sameSubject || !sameOptions || !sameOrigin || !sameLimits {
+		return false
+	}
+	return len(a.Avoid)+len(b.Avoid) == 0
 }

@@ -83,7 +83,9 @@ func (c FireHandoff) apply(s *State, e Entry) error {
 		return ErrPlan.with("%q is not due for another %d ms", c.ID, h.At-e.At)
 	}
 	if c.Start != nil {
-		if o := c.Start.Handoff; c.Start.Name != KindHandoff || o == nil || o.When != h.When || (h.To != "" && o.To != h.To) {
+		o := c.Start.Handoff
+		asPlanned := o != nil && o.When == h.When && (h.To == "" || o.To == h.To)
+		if c.Start.Name != KindHandoff || !asPlanned {
 			return ErrPlan.with("the handoff differs from the one planned as %q", c.ID)
 		}
 		e.Actor = cmp.Or(h.Actor, e.Actor)

@@ -48,7 +48,9 @@ func (c ReportOperation) minVersion() uint32 {
 func (c CancelOperation) minVersion() uint32 { return versionIf(8, c.EndBy != 0) }
 
 func (c ReportOperation) clipped() Command {
-	c.Text, c.Fault, c.Summary = truncate(c.Text, maxPartText), clip(c.Fault), truncate(c.Summary, maxPartText)
+	c.Text = truncate(c.Text, maxPartText)
+	c.Fault = clip(c.Fault)
+	c.Summary = truncate(c.Summary, maxPartText)
 	return c
 }
 
@@ -85,10 +87,13 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	} else if c.Stored != nil || c.Damaged {
 		return ErrStep.with("operation %d is not a backup operation", c.ID)
 	}
-	part.Percent, part.Text, part.Cause = c.Percent, truncate(c.Text, maxPartText),
-		Cause(truncate(string(c.Cause), maxPartText))
+	part.Percent = c.Percent
+	part.Text = truncate(c.Text, maxPartText)
+	part.Cause = Cause(truncate(string(c.Cause), maxPartText))
 	if c.Ended {
-		part.Ended, part.Fault, part.Summary = max(e.At, 1), clip(c.Fault), truncate(c.Summary, maxPartText)
+		part.Ended = max(e.At, 1)
+		part.Fault = clip(c.Fault)
+		part.Summary = truncate(c.Summary, maxPartText)
 	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) {
 		o.Deadline = max(o.Deadline, c.Deadline)

@@ -93,10 +93,11 @@ func (u Upgrade) check() error {
 			return ErrAsked.with("%q must have at most %d bytes and no control characters", clip(text), maxNameLength)
 		}
 	}
+	hasOtherOption := u.Feature != "" || u.Row != nil || u.UndoAll || u.Snapshot
 	switch {
 	case u.SHA256 != "" && !isSHA256(u.SHA256):
 		return ErrAsked.with("sha256 must be 64 hex digits")
-	case u.HardFork && (u.AtBlock == 0 || u.Feature != "" || u.Row != nil || u.UndoAll || u.Snapshot):
+	case u.HardFork && (u.AtBlock == 0 || hasOtherOption):
 		return ErrAsked.with(
 			"a hard fork needs a block number and takes no other trigger or option; make a chain snapshot beforehand")
 	case row.Code == "" || row.Table == "" || row.Field == "":
@@ -123,7 +124,11 @@ const maxTag = 64
 
 // isVersionTag reports whether text is a valid version tag, which names a folder; node/versions has the same rule.
 func isVersionTag(text string) bool {
-	isAlnum := func(r rune) bool { return (r >= '0' && r <= '9') || (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') }
+	isAlnum := func(r rune) bool {
+		digit := r >= '0' && r <= '9'
+		letter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
+		return digit || letter
+	}
 	return text != "" && len(text) <= maxTag && isAlnum(rune(text[0])) &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !isAlnum(r) && !strings.ContainsRune("._+-", r) })
 }

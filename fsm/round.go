@@ -120,7 +120,9 @@ func (c PutWindow) apply(s *State, e Entry) error {
 }
 
 func (s *State) putWindow(e Entry, w Window) error {
-	if w.First%chain.WindowSlots != 0 || w.Due < 0 || w.Due > chain.WindowSlots || w.Signed < 0 || w.Missed < 0 || w.Signed+w.Missed != w.Due || !s.Cluster.Ours(w.Producer) {
+	dueInRange := w.Due >= 0 && w.Due <= chain.WindowSlots
+	addsUp := w.Signed >= 0 && w.Missed >= 0 && w.Signed+w.Missed == w.Due
+	if w.First%chain.WindowSlots != 0 || !dueInRange || !addsUp || !s.Cluster.Ours(w.Producer) {
 		return ErrRound.with("inconsistent window at slot %d for %q: due %d, signed %d, missed %d",
 			w.First, w.Producer, w.Due, w.Signed, w.Missed)
 	}

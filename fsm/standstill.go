@@ -43,7 +43,8 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 		t = Standstill{Member: e.By, Since: e.At}
 	}
 	_, moving := s.HandoffOf(e.By)
-	if c.Halted && !t.Halted && (moving || (s.Lease.Open() && s.Lease.Holder == e.By)) {
+	holds := s.Lease.Open() && s.Lease.Holder == e.By
+	if c.Halted && !t.Halted && (moving || holds) {
 		return ErrHolds.with("%q", e.By)
 	}
 	t.Until = e.At + standstillTTL
@@ -78,8 +79,10 @@ func (s *State) MayStandStill(member string, at int64) error {
 // waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder.
 // Such a backup must not block the holder's Standstill, which moves production to another member.
 func (s *State) waitsForHandoff(o Operation) bool {
-	return o.Kind == KindBackup && o.Current().Name == StepPrepare && s.Lease.Open() && s.Lease.Holder == o.Task.Member &&
-		!s.MayInterrupt(o)
+	if o.Kind != KindBackup || o.Current().Name != StepPrepare {
+		return false
+	}
+	return s.Lease.Open() && s.Lease.Holder == o.Task.Member && !s.MayInterrupt(o)
 }
 
 // needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Without the

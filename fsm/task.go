@@ -122,9 +122,13 @@ func (o Operation) writesRepository() bool {
 // conflictsWith reports whether two backup operations cannot run at the same time. A sweep excludes scans and
 // other writers of its repository.
 func (o Operation) conflictsWith(other Operation) bool {
-	return (o.Task.Repository == other.Task.Repository &&
-		((o.writesRepository() && other.writesRepository()) || (o.Kind == KindScan && other.Kind == KindSweep) || (o.Kind == KindSweep && other.Kind == KindScan))) ||
-		(o.Task.Member != "" && o.Task.Member == other.Task.Member && o.usesNodeData() && other.usesNodeData())
+	bothWrite := o.writesRepository() && other.writesRepository()
+	scanAndSweep := (o.Kind == KindScan && other.Kind == KindSweep) || (o.Kind == KindSweep && other.Kind == KindScan)
+	if o.Task.Repository == other.Task.Repository && (bothWrite || scanAndSweep) {
+		return true
+	}
+	sameMember := o.Task.Member != "" && o.Task.Member == other.Task.Member
+	return sameMember && o.usesNodeData() && other.usesNodeData()
 }
 
 // taskBlocker returns the operation that a new or queued backup operation has to wait for: a conflicting one that is

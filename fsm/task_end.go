@@ -25,14 +25,18 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		if err := c.Stored.check(s.Cluster.ChainID); err != nil {
 			return err
 		}
-		b.State, b.Of, b.Ended = BackupDone, *c.Stored, at
+		b.State = BackupDone
+		b.Of = *c.Stored
+		b.Ended = at
 		if t.Keep > 0 {
 			b.Expires = b.Ended + t.Keep
 		}
 		s.recordSeries(b, at)
 		s.addHistory(e, "backup.done", b.Member, "%s in %s, up to block %d", b.ID, b.Repository, b.Of.Head)
 	case c.Damaged && readable:
-		b.State, b.Fault, b.Suspect = BackupDamaged, clip(c.Fault), false
+		b.State = BackupDamaged
+		b.Fault = clip(c.Fault)
+		b.Suspect = false
 		s.markSuspect(b)
 		s.addHistory(e, "backup.damaged", c.Member, "%s in %s%s", b.ID, b.Repository, reasonSuffix(c.Fault))
 	case good && step.Name == StepCheck && readable:
@@ -106,6 +110,8 @@ func (s *State) endTask(e Entry, o Operation) {
 	if o.Kind != KindBackup || !ok || b.Operation != o.ID || b.State != BackupRunning {
 		return
 	}
-	b.State, b.Ended, b.Fault = BackupFailed, max(e.At, 1), clip(o.Reason)
+	b.State = BackupFailed
+	b.Ended = max(e.At, 1)
+	b.Fault = clip(o.Reason)
 	s.Backups = withKey(s.Backups, b.ID, b)
 }

@@ -135,8 +135,8 @@ func (s *State) restoredRecently(member string, at int64) bool {
 		return true
 	}
 	return slices.ContainsFunc(s.Remembered(), func(o Operation) bool {
-		return o.Kind == KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == member &&
-			o.Outcome != Running && at-o.Ended < autoRestoreInterval
+		autoRestore := o.Kind == KindRestore && o.Task != nil && o.Task.Auto
+		return autoRestore && o.Task.Member == member && o.Outcome != Running && at-o.Ended < autoRestoreInterval
 	})
 }
 
@@ -147,12 +147,13 @@ func (s *State) validateTaskFields(kind string, t Task) error {
 			return ErrAsked.with("%q is not a valid name", clip(text))
 		}
 	}
+	operatorsRestore := kind == KindRestore && !t.Auto
 	switch {
 	case t.Limit <= 0 || t.Limit > MaxTask:
 		return ErrAsked.with("the time limit per step is %d ms, but must be 1 to %d", t.Limit, MaxTask)
 	case t.Keep < 0 || t.Keep > maxKeep || (t.Keep > 0 && kind != KindBackup):
 		return ErrAsked.with("a retention of %d ms is out of range, or the operation is not a backup", t.Keep)
-	case t.Given && (kind != KindRestore || t.Auto || t.Repository != "" || t.Member == ""):
+	case t.Given && (!operatorsRestore || t.Repository != "" || t.Member == ""):
 		return ErrAsked.with("a given snapshot is only for an operator's restore of a member, without a repository")
 	case t.Repository == "" && !t.Given:
 		return ErrAsked.with("a %s needs a repository", kind)

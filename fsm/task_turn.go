@@ -85,15 +85,16 @@ func (s *State) beginTask(o Operation, t Task, e Entry) error {
 
 func (s *State) checkTaskMember(o Operation, step, id string) error {
 	m, ok := s.Members[id]
+	// StepStore is allowed on a member that has become the holder; it waits for the lease to move (package operations).
+	needsNode := (o.usesNodeData() || o.Task.Trial) && step != StepStore
+	// A restore does not wait on a lease left by an earlier manager process: no other node may exist to take it over.
+	holds := s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation)
 	switch {
 	case !ok || !m.HasNode():
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// A restore does not wait on a lease left by an earlier manager process: no other node may exist to take it over.
-	// StepStore is allowed on a member that has become the holder; it waits for the lease to move (package operations).
-	case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
-		!s.MayInterrupt(o):
+	case needsNode && holds && !s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)
 	}
 	if handoff, ok := s.HandoffOf(id); ok && step == StepSnapshot {

@@ -86,7 +86,8 @@ func (o Operation) ChangedAt(member string) int64 {
 	}
 	for _, step := range o.Steps {
 		part, own := step.Part(member)
-		if own && (step.Name == StepSwitch || (step.Name == StepRestart && (o.Kind == KindRollout || part.Has(CauseNewProgram)))) {
+		restartChanges := o.Kind == KindRollout || part.Has(CauseNewProgram)
+		if own && (step.Name == StepSwitch || (step.Name == StepRestart && restartChanges)) {
 			return step.Since
 		}
 	}
@@ -133,11 +134,12 @@ func (s *State) updateTrials(o Operation) {
 	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
 	handedOver := slices.ContainsFunc(o.Steps, func(step Step) bool { return step.Name == StepHandOver })
 	for _, id := range s.MemberIDs() {
+		succeeded := o.Outcome == Done && !o.Crashed()
 		switch t := s.Homes[id].Trial; {
 		case t.Operation == o.ID && o.Crashed():
 			t.Failed = true
 			s.setTrial(id, t)
-		case t.Failed && o.Outcome == Done && changed && handedOver && !o.Crashed(): // a second attempt has succeeded
+		case t.Failed && succeeded && changed && handedOver: // a second attempt has succeeded
 			t.Failed = false
 			s.setTrial(id, t)
 		}
