@@ -66,7 +66,9 @@ func (c *Clock) shift(now int64) int64 {
 func (c *Clock) read() (offset, rate, base int64) {
 	for {
 		version := atomic.LoadInt64(&c.page[wordVersion])
-		offset, rate, base = atomic.LoadInt64(&c.page[wordOffset]), atomic.LoadInt64(&c.page[wordRate]), atomic.LoadInt64(&c.page[wordBase])
+		offset = atomic.LoadInt64(&c.page[wordOffset])
+		rate = atomic.LoadInt64(&c.page[wordRate])
+		base = atomic.LoadInt64(&c.page[wordBase])
 		if version%2 == 0 && atomic.LoadInt64(&c.page[wordVersion]) == version {
 			return offset, rate, base
 		}
