@@ -122,7 +122,13 @@ func CheckHost(host string) error {
 	labels := strings.Split(host, ".")
 	bad := len(host) > maxHost
 	for _, l := range labels {
-		bad = bad || l == "" || len(l) > maxLabel || l[0] == '-' || l[len(l)-1] == '-' || strings.Trim(l, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != ""
+		if l == "" || len(l) > maxLabel {
+			bad = true
+			break
+		}
+		hyphenAtEdge := l[0] == '-' || l[len(l)-1] == '-'
+		otherCharacters := strings.Trim(l, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != ""
+		bad = bad || hyphenAtEdge || otherCharacters
 	}
 	last := labels[len(labels)-1]
 	if bad || strings.Trim(last, "0123456789") == "" { // a name that ends in a number is a mistyped address
