@@ -180,7 +180,9 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 	for i := range marks {
 		slot := first + chain.Slot(i)
 		name, known := owner(slot)
-		if _, leased := s.Signable(slot); !known || !leased || !s.Cluster.Ours(name) || (w.Producer != "" && w.Producer != name) {
+		_, leased := s.Signable(slot)
+		otherProducer := w.Producer != "" && w.Producer != name
+		if !known || !leased || !s.Cluster.Ours(name) || otherProducer {
 			continue
 		}
 		n, known := signed(slot, slot)

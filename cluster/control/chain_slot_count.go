@@ -39,8 +39,8 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	c.slot = now
 	node := c.node.View()
-	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 ||
-		(s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID) {
+	otherChain := s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID
+	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 || otherChain {
 		return requeueAfter, nil
 	}
 	local := localChain{head: node.Head.Slot, owner: c.ownerOf(node, now), signed: c.node.Signed}
@@ -160,7 +160,8 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
 	for _, w := range s.Round.Windows {
 		final := s.Round.IsFinal(w.First)
-		if w.First.WindowLast() > c.final || ((final || (corrected[w.First] && !canSettle)) && !holds) {
+		leftToHolder := final || (corrected[w.First] && !canSettle)
+		if w.First.WindowLast() > c.final || (leftToHolder && !holds) {
 			continue
 		}
 		switch recounted, ok := recount(w, c.signed); {

@@ -19,4 +19,7 @@
 //
 // The package does not import raft, the node or the gate; it uses the interfaces in controller_interfaces.go. Restarts,
 // upgrades and backups are in package operations.
+//
+// Tags such as [S1] and [L7] are defined in docs/design/lease.md, and facts such as "fact 12" in docs/design/nodeos.md.
+// The holder is the member that has the lease. A member is fit if it may get the lease (member_fitness.go).
 package control

@@ -55,7 +55,8 @@ func planFinalizer(in finalizerInput) string {
 	whose := "member " + in.member + ", whose key is active, "
 	// A departing manager's key may keep voting, because a reload leaves its node running, and detach hands the key to
 	// a plain nodeos.
-	isStopping := (r.Finality.Stopping && in.peer.Alive) || ((r.Leaving || r.Finality.Stopping) && in.silent > 0)
+	departs := r.Leaving || r.Finality.Stopping
+	isStopping := (r.Finality.Stopping && in.peer.Alive) || (departs && in.silent > 0)
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
 		return ""

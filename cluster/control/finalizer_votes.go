@@ -63,8 +63,9 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	// stops the producers.
 	expectsFinality := n.Head.Slot+2*chain.WindowSlots >= chain.SlotAt(now.UnixMilli()) || (n.Savanna && n.Head.Num > n.LIB+2)
 	young := !n.Savanna && n.LIB <= 1 && n.Head.Num < youngChainBlocks
-	if stalledFor := now.Sub(n.FinalAt); !young && n.State == "running" && !n.FinalAt.IsZero() &&
-		stalledFor >= finalityTimeout && expectsFinality {
+	stalledFor := now.Sub(n.FinalAt)
+	stalled := !n.FinalAt.IsZero() && stalledFor >= finalityTimeout
+	if !young && n.State == "running" && stalled && expectsFinality {
 		f.Stands = int(stalledFor.Seconds())
 	}
 	return f

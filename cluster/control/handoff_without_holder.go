@@ -45,7 +45,10 @@ func supportsHandoffGrants(s *fsm.State) bool { return s.Understood(fsm.GrantHan
 
 // leaderMovesLease reports whether the leader will move the lease for a running handoff if the old holder does not.
 func leaderMovesLease(s *fsm.State, o fsm.Operation) bool {
-	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && supportsHandoffGrants(s)
+	if o.Handoff == nil || o.Handoff.Epoch != s.Lease.Epoch {
+		return false
+	}
+	return (o.Vacant || s.Cluster.Maintenance) && supportsHandoffGrants(s)
 }
 
 // planHandoffGrant returns the grant of a vacant lease to the target of a running handoff; false if there is no such handoff,

@@ -255,7 +255,10 @@ func planPresence(last fsm.Event, id string, p health.Peer, leaderSince, now tim
 		}
 		return n, true
 	case lost && present:
-		n.Name, n.Since, n.Until, n.Times = fsm.MemberBack, last.Since, max(now.UnixMilli(), last.Since), last.Times
+		n.Name = fsm.MemberBack
+		n.Since = last.Since
+		n.Until = max(now.UnixMilli(), last.Since)
+		n.Times = last.Times
 		n.Text = "heard again; away " + chain.Span(n.Since, n.Until)
 		if n.Times > 1 {
 			n.Joins = last.Index

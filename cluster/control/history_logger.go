@@ -49,7 +49,12 @@ func (c *historyLogger) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 // concerns reports whether a line belongs in this member's log: the line is about this member or all members, or this
 // member proposed it.
 func (c *historyLogger) concerns(e fsm.Event) bool {
-	return e.Subject == c.id || e.By == c.id || strings.HasPrefix(e.Kind, "cluster.") || e.Kind == fsm.QuorumLost || e.Kind == fsm.ProductionYielded || e.Kind == fsm.ProductionReclaimed || strings.HasPrefix(e.Kind, "alarm.")
+	switch e.Kind {
+	case fsm.QuorumLost, fsm.ProductionYielded, fsm.ProductionReclaimed:
+		return true
+	}
+	clusterWide := strings.HasPrefix(e.Kind, "cluster.") || strings.HasPrefix(e.Kind, "alarm.")
+	return e.Subject == c.id || e.By == c.id || clusterWide
 }
 
 // beforeJoining returns the index before the entry with which the member's current incarnation joined, or the newest index

@@ -189,7 +189,9 @@ func (*forkController) Name() string { return "fork" }
 func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	n := c.node.View()
 	check := forkCheck{run: n.Run, final: s.Final}
-	if last := c.forkCheck.Load(); !n.Healthy || s.Final.Num == 0 || n.Head.Num < s.Final.Num || (last != nil && *last == check) {
+	last := c.forkCheck.Load()
+	alreadyChecked := last != nil && *last == check
+	if !n.Healthy || s.Final.Num == 0 || n.Head.Num < s.Final.Num || alreadyChecked {
 		return 0, nil
 	}
 	b, found := c.best.newest(n.Head, numbered(s.Final.Num))

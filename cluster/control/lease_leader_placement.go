@@ -55,7 +55,8 @@ func otherVoters(s *fsm.State, self string, passes func(id string) bool) (others
 // ableToCommit reports whether a voter would store a new entry.
 func ableToCommit(m fsm.Member, p health.Peer, now time.Time) bool {
 	r := p.Report
-	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && r.LogProblem == ""
+	current := p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation
+	return current && !r.Stalled && r.LogProblem == ""
 }
 
 // ableToLead reports whether a voter could take the leadership and keep it.

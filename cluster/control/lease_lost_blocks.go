@@ -241,7 +241,10 @@ func withoutUndelivered(s *fsm.State, peers map[string]health.Peer) map[string]h
 	holder := l.Holder
 	p := peers[holder]
 	head := p.Report.Head
-	if !l.Released || head.Slot > l.Last || !sharesChain(s) || !hasHead(p) || !ours(s, head.Slot) {
+	if !l.Released || !sharesChain(s) {
+		return peers
+	}
+	if !hasHead(p) || head.Slot > l.Last || !ours(s, head.Slot) {
 		return peers
 	}
 	p.Report.Head.Slot = min(head.Slot, max(OthersHead(s, peers, holder), head.Slot.WindowFirst()-1, s.Final.Slot))

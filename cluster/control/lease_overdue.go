@@ -41,8 +41,11 @@ func overdue(in leaseInput, changed time.Time) bool {
 // leaderLogIsSlow reports whether an extension is stuck in the leader's own log. A grant would only queue behind it.
 func leaderLogIsSlow(in leaseInput, e *fsm.Extend) bool {
 	l := in.state.Lease
-	return e != nil && e.Epoch == l.Epoch && e.Last > l.Last && e.Last <= l.Last+fsm.MaxLease &&
-		in.now <= e.Last+extensionWaitSlots
+	if e == nil || e.Epoch != l.Epoch {
+		return false
+	}
+	extends := e.Last > l.Last && e.Last <= l.Last+fsm.MaxLease
+	return extends && in.now <= e.Last+extensionWaitSlots
 }
 
 // untilOverdue returns the time until a holder may next become overdue.

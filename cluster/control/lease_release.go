@@ -88,7 +88,8 @@ func planRelease(in releaseInput) string {
 // from signing. If nodeos is paused or gives a reason, the longer silentSlots limit applies, because another node would
 // probably do the same.
 func nodeHangs(in releaseInput) bool {
-	if in.state.FixedLease() || in.long || (in.node.PausedKnown && in.node.Paused) || refusalSuffix(in) != "" {
+	paused := in.node.PausedKnown && in.node.Paused
+	if in.state.FixedLease() || in.long || paused || refusalSuffix(in) != "" {
 		return false
 	}
 	in.now = slotAt(in.at.Add(-maxSigningDelay)) + 1
@@ -227,7 +228,9 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		c.excused = now
 	}
 	c.covered = min(l.Last, now+1)
-	in.resumed, in.excused, in.long = c.resumed, c.excused, c.longLease(s)
+	in.resumed = c.resumed
+	in.excused = c.excused
+	in.long = c.longLease(s)
 	peers := c.cluster.Peers()
 	next := successors(s, peers, at)
 	c.delivery.observe(s, peers, node.Head, at)

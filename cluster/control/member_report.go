@@ -48,10 +48,15 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 
 // differsMaterially reports whether two reports differ, ignoring fields that change with every block.
 func differsMaterially(a, b health.Report) bool {
-	return a.Node != b.Node || a.Fit != b.Fit || a.Reason != b.Reason || a.Paused != b.Paused || a.Sealed != b.Sealed ||
-		a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Withheld != b.Withheld || a.Doubled != b.Doubled || a.Chain != b.Chain ||
-		(a.Unsure == "") != (b.Unsure == "") || (a.Foreign == nil) != (b.Foreign == nil) || a.Forked != b.Forked ||
-		a.Service != b.Service || a.Epoch != b.Epoch
+	switch {
+	case a.Node != b.Node, a.Paused != b.Paused, a.Chain != b.Chain, a.Forked != b.Forked:
+		return true // the node
+	case a.Fit != b.Fit, a.Reason != b.Reason, (a.Unsure == "") != (b.Unsure == ""):
+		return true // its fitness
+	case a.Sealed != b.Sealed, a.Withheld != b.Withheld, a.Doubled != b.Doubled, (a.Foreign == nil) != (b.Foreign == nil):
+		return true // who signs
+	}
+	return a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Service != b.Service || a.Epoch != b.Epoch
 }
 
 func (m *Manager) report(s *fsm.State) health.Report {
@@ -112,7 +117,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Epoch = s.Lease.Epoch
 		r.LeaseEnd = s.Lease.Last
 	}
-	r.Signing, r.Admission, r.Forked = n.Signing, n.Admission, m.forked(s, n)
+	r.Signing = n.Signing
+	r.Admission = n.Admission
+	r.Forked = m.forked(s, n)
 	if isolation := m.isolation.Load(); isolation != nil {
 		r.Isolation = *isolation
 	}
@@ -130,7 +137,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Fit = false
 		r.Reason = "its node is being restarted"
 	}
-	r.Withheld, r.Finality, r.Watch = m.Withheld(), m.finality(n), m.watched()
+	r.Withheld = m.Withheld()
+	r.Finality = m.finality(n)
+	r.Watch = m.watched()
 	r.Policy = finalizerPolicy(s, n)
 	if m.stopping.Load() {
 		r.Leaving = true

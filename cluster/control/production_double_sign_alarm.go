@@ -85,7 +85,7 @@ func (c *doubleSignWatcher) Reconcile(ctx context.Context, s *fsm.State) (time.D
 		switch {
 		case b.problem != "":
 			c.alarm(ctx, b, b.problem)
-		case c.contradictedByGossip(ctx, b, signed):
+		case c.checkAgainstGossip(ctx, b, signed):
 		case signable(s, b.block):
 			c.recent = append(c.recent, b)
 		case c.slotNow() < b.block.Slot+suspectSlots:
@@ -138,7 +138,7 @@ func (c *doubleSignWatcher) recheckRecent(ctx context.Context, signed []signedBl
 			c.alarm(ctx, b, problem)
 			return true
 		}
-		return c.contradictedByGossip(ctx, b, signed)
+		return c.checkAgainstGossip(ctx, b, signed)
 	})
 }
 
@@ -193,10 +193,11 @@ func (c *doubleSignWatcher) gateMismatchReason(b chain.Block) string {
 // unverifiedAlarmInterval is the shortest interval between alarms from unauthenticated sources.
 const unverifiedAlarmInterval = time.Minute
 
-// contradictedByGossip reports whether another member claims to have signed a different block for the slot. A conflict
+// checkAgainstGossip looks for another member's claim to have signed a different block for the slot. Such a conflict
 // is counted and raises an alarm. The gate closes only if the member confirms its claim over an authenticated stream.
-// On error the claim stays unconfirmed, since gossip alone must not stop production.
-func (c *doubleSignWatcher) contradictedByGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
+// It reports whether it found one. On error the claim stays unconfirmed, since gossip alone must not stop
+// production.
+func (c *doubleSignWatcher) checkAgainstGossip(ctx context.Context, b seenBlock, signed []signedBlock) bool {
 	i := slices.IndexFunc(signed, func(g signedBlock) bool { return differs(g.Block, b.block) })
 	if i < 0 {
 		return false

@@ -251,7 +251,7 @@ func TestAnAlarmThatIsNotRecordedIsLogged(t *testing.T) {
 	c := newScene(t)
 	c.group.Before = func(fsm.Command) error { return errLost }
 	other := []signedBlock{{"b", chain.Block{Slot: 101, Num: 7}}}
-	c.watching().contradictedByGossip(t.Context(), seenBlock{block: blockOf(101), producer: "bp"}, other)
+	c.watching().checkAgainstGossip(t.Context(), seenBlock{block: blockOf(101), producer: "bp"}, other)
 	for _, want := range []string{"cannot ask a member", "did not reach the history"} {
 		if !strings.Contains(c.lines.String(), want) {
 			t.Errorf("got this log, want %q in it:\n%s", want, &c.lines)

@@ -43,8 +43,8 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, pauseReason string) {
 	refused := n.Refused.At.After(in.resumed) // nodeos refused to produce since the last resume
 	switch {
 	case !n.PausedKnown || !n.Paused:
-		return !in.pauseScheduled && in.slotIsNear && n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&
-			in.at.Sub(in.resumed) >= resumeInterval, ""
+		onlyOwnVoteIsLate := n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now)
+		return !in.pauseScheduled && in.slotIsNear && onlyOwnVoteIsLate && in.at.Sub(in.resumed) >= resumeInterval, ""
 	case !n.Savanna || !n.Votes.HasOthers || n.othersAreVoting(in.now):
 		return true, "" // paused by an operator, or only our own votes are missing
 	case refused && !n.Refused.Others: // only our vote is missing, or an operator paused it
