@@ -69,7 +69,10 @@ type Config struct {
 // contacts no other member and never has replicated state, so it can neither vote nor found a second group.
 func (c Config) Isolated() Config {
 	const anyLocalPort = "127.0.0.1:0"
-	c.Dir, c.Stores, c.Found, c.Join = "", MemoryStores(), false, nil
+	c.Dir = ""
+	c.Stores = MemoryStores()
+	c.Found = false
+	c.Join = nil
 	c.RaftBind = anyLocalPort
 	c.RaftAdvertise = ""
 	c.GossipBind = anyLocalPort

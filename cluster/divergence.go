@@ -88,9 +88,9 @@ func (r *rivals) has(id string) bool {
 	return slices.ContainsFunc(r.list(), func(v rival) bool { return v.id == id })
 }
 
-// refuses reports whether a member's request must be refused. leading is set if the request comes from a leader. If a
-// rival becomes leader again, its history is compared afresh.
-func (r *rivals) refuses(id string, leading *sender) bool {
+// screen notes a member's request, and reports whether it must be refused. leading is set if the request comes from a
+// leader. If a rival becomes leader again, its history is compared afresh.
+func (r *rivals) screen(id string, leading *sender) (refused bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.prune()
@@ -130,7 +130,7 @@ func (s *historyFilter) refuse(rpc *raft.RPC) bool {
 		s.drain() // the comparison reads the snapshot and the log
 		err = s.compare(from, req.Addr, func() string { return s.check.snapshotConflict(data, at, s.committed) })
 	case raft.WithRPCHeader:
-		return s.rivals.refuses(string(req.GetRPCHeader().ID), nil) && s.denyVote(*rpc, errDifferentHistory)
+		return s.rivals.screen(string(req.GetRPCHeader().ID), nil) && s.denyVote(*rpc, errDifferentHistory)
 	}
 	if err != nil {
 		rpc.Respond(nil, err)
@@ -140,7 +140,7 @@ func (s *historyFilter) refuse(rpc *raft.RPC) bool {
 
 // compare returns errDifferentHistory if the leader is a known rival, or if conflict finds a contradiction.
 func (s *historyFilter) compare(from sender, address []byte, conflict func() string) error {
-	if s.rivals.refuses(from.id, &from) {
+	if s.rivals.screen(from.id, &from) {
 		return errDifferentHistory
 	}
 	if from != s.last {

@@ -16,4 +16,7 @@
 //   - divergence: detecting and resolving raft logs that differ.
 //   - gossip: discovery and health reports.
 //   - stream: authenticated connections.
+//
+// Tags such as [S14] and [L15] are defined in docs/design/lease.md. A motion asks the voters to replace the leader. A
+// rival is a member whose raft log has a different history.
 package cluster

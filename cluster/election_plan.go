@@ -53,7 +53,8 @@ func (e voterState) supports(m motion) bool {
 // replyTo returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
 // leader's disk hangs, all disks may be hanging, so each member must prove that its own works.
 func (e voterState) replyTo(m motion) motionReply {
-	if !e.supports(m) || !e.votes || e.diskHung || (m.HungAt > 0 && !e.diskWorks) || e.state == raft.Leader {
+	diskInDoubt := e.diskHung || (m.HungAt > 0 && !e.diskWorks)
+	if !e.supports(m) || !e.votes || diskInDoubt || e.state == raft.Leader {
 		return motionReply{}
 	}
 	return motionReply{Agrees: true, Log: e.log}
@@ -69,8 +70,10 @@ func (s motionReply) isNominatedBy(m motion) bool {
 // and the holder then both reject the nominee, but the nominee would vote for the holder. With more voters, the nominee
 // may still win.
 func (e voterState) isAheadOfNominee(candidate motionReply, term uint64, voters int) bool {
-	return voters == 3 && e.votes && !e.diskHung && e.state == raft.Follower && e.term == term+1 &&
-		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
+	canStand := e.votes && !e.diskHung && e.state == raft.Follower
+	inNomineesTerm := candidate.Stood && e.term == term+1
+	hasLongerLog := e.log.Term == term && e.log.compare(candidate.Log) > 0
+	return voters == 3 && canStand && inNomineesTerm && hasLongerLog
 }
 
 // compare orders logs as raft does when it votes.

@@ -93,7 +93,9 @@ func (g *gossip) sendBeat(legacyAlerts bool) {
 	b := g.beat()
 	alerts := g.ownAlerts()
 	g.mu.Lock()
-	report, isNew, recipients := g.peers[g.id].Report, g.unsent, g.recipients()
+	report := g.peers[g.id].Report
+	isNew := g.unsent
+	recipients := g.recipients()
 	b.Leaving = g.leaving
 	g.unsent = false
 	g.mu.Unlock()

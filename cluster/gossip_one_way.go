@@ -33,8 +33,11 @@ func (c *Cluster) watchHearing() {
 		if leader, _ := c.Leader(); leader != "" && len(c.otherVoters()) > 0 {
 			withLeader++
 			leaderless = 0
-		} else if leaderless++; leaderless >= maxSilentChecks {
-			withLeader = 0
+		} else {
+			leaderless++
+			if leaderless >= maxSilentChecks {
+				withLeader = 0
+			}
 		}
 		c.noGossip.Store(withLeader >= maxSilentChecks)
 		unheard++

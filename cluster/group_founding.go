@@ -97,7 +97,8 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	founds = c.cfg.Found && (h.foundingInterrupted(c.cfg.ID) || (!h.existing && h.group == "" && len(c.cfg.Join) == 0))
+	isFirstStart := !h.existing && h.group == "" && len(c.cfg.Join) == 0
+	founds = c.cfg.Found && (h.foundingInterrupted(c.cfg.ID) || isFirstStart)
 	switch {
 	case founds:
 		if h.group == "" {

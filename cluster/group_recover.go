@@ -154,7 +154,9 @@ func (r *Recovery) read() error {
 			if err != nil {
 				return err
 			}
-			e.At, e.By, e.Kind = entry.At, entry.By, entry.Command.Kind()
+			e.At = entry.At
+			e.By = entry.By
+			e.Kind = entry.Command.Kind()
 			f.Newest = max(f.Newest, entry.At)
 		case raft.LogConfiguration:
 			f.Servers = raft.DecodeConfiguration(l.Data).Servers

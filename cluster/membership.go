@@ -72,7 +72,9 @@ func planMembership(in membershipInput) (change, bool) {
 	slices.Sort(ids)
 	for _, id := range ids {
 		n := in.nodes[id]
-		if !n.Alive || n.Raft == "" || in.removed[id] || (n.Group != "" && n.Group != in.group) || containsServer(servers, id) {
+		reachable := n.Alive && n.Raft != ""
+		inOtherGroup := n.Group != "" && n.Group != in.group
+		if !reachable || in.removed[id] || inOtherGroup || containsServer(servers, id) {
 			continue
 		}
 		if old, ok := serverAt(servers, n.Raft); ok {
@@ -119,8 +121,8 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
 		// A member that is refilling its log would count toward the quorum without voting, so no new leader could be
 		// elected if the current leader failed.
-		if elapsed >= promotionDelay && in.live(id) && n.Applied+maxPromotionLag >= in.applied && n.Group == in.group &&
-			!n.Filling {
+		caughtUp := n.Applied+maxPromotionLag >= in.applied && !n.Filling
+		if elapsed >= promotionDelay && in.live(id) && n.Group == in.group && caughtUp {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
 	case !n.Alive && (elapsed >= in.deadAfter || (n.Left && elapsed >= in.leftAfter)):
@@ -166,8 +168,11 @@ func (in membershipInput) isInSwap(s raft.Server) bool {
 // live reports whether a member has a recent heartbeat and its log is advancing. Gossip's own detector needs ten
 // seconds to notice a failure, during which one voter too many could be removed.
 func (in membershipInput) live(id string) bool {
+	if id == in.self {
+		return true
+	}
 	n := in.nodes[id]
-	return id == in.self || (n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled)
+	return n.Alive && in.now.Sub(n.Seen) < maxReportAge && !n.stuck && !n.Stalled
 }
 
 // safeWithout reports whether the live voters are a quorum before and after the removal of a voter, and enough voters
@@ -266,7 +271,8 @@ func (c *Cluster) verifyAddresses(
 	failed := map[string]error{}
 	for id, n := range nodes {
 		s, listed := c.server(id)
-		if !n.Alive || n.Raft == "" || (listed && string(s.Address) == n.Raft && s.Suffrage == raft.Voter) {
+		votesAtThatAddress := listed && string(s.Address) == n.Raft && s.Suffrage == raft.Voter
+		if !n.Alive || n.Raft == "" || votesAtThatAddress {
 			continue
 		}
 		key := fmt.Sprint(id, " ", n.Raft, " ", n.Incarnation, " ", state.Admitted(id))

@@ -9,7 +9,7 @@ import "github.com/hashicorp/raft"
 func (t *transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if ok && t.rivals.refuses(string(req.ID), new(senderOf(req))) {
+		if ok && t.rivals.screen(string(req.ID), new(senderOf(req))) {
 			rpc.Respond(nil, errDifferentHistory)
 			return
 		}

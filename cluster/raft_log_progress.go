@@ -20,12 +20,16 @@ type logProgress struct {
 	since  time.Time // when another member was first seen at that index
 }
 
-// lagging adds an observation, and reports whether the log has been behind for longer than catchUpTimeout.
-func (p *logProgress) lagging(own, highest uint64, now time.Time) bool {
+// observe notes the indexes that this member and the most advanced one have applied.
+func (p *logProgress) observe(own, highest uint64, now time.Time) {
 	if own >= min(p.target, highest) {
 		p.target = highest
 		p.since = now
 	}
+}
+
+// lagging reports whether the log has been behind for longer than catchUpTimeout.
+func (p *logProgress) lagging(now time.Time) bool {
 	return now.Sub(p.since) > catchUpTimeout
 }
 
@@ -35,7 +39,9 @@ func (c *Cluster) watchProgress() {
 	stuck := false
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
 		var overdue uint64
-		if progress.lagging(c.raft.AppliedIndex(), c.highestApplied(), time.Now()) && !c.IsLeader() {
+		now := time.Now()
+		progress.observe(c.raft.AppliedIndex(), c.highestApplied(), now)
+		if progress.lagging(now) && !c.IsLeader() {
 			overdue = progress.target
 		}
 		c.overdueIndex.Store(overdue)

@@ -17,7 +17,9 @@ func TestLogProgress(t *testing.T) {
 		var p logProgress
 		lagging := false
 		for second := range uint64(20) {
-			lagging = p.lagging(c.own*second, c.best*(second+1), time.Unix(int64(second), 0))
+			now := time.Unix(int64(second), 0)
+			p.observe(c.own*second, c.best*(second+1), now)
+			lagging = p.lagging(now)
 		}
 		if lagging != c.lagging {
 			t.Errorf("%s: lagging is %v", name, lagging)

@@ -79,8 +79,11 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		return err
 	}
 	err := t.replicate(id, target, req, resp)
-	if err != nil || resp.Success || resp.Term != req.Term || len(req.Entries) == 0 || resp.LastLog <= req.PrevLogEntry {
+	if err != nil || resp.Success {
 		return err
+	}
+	if resp.Term != req.Term || len(req.Entries) == 0 || resp.LastLog <= req.PrevLogEntry {
+		return nil
 	}
 	rest := *req
 	rest.PrevLogEntry = req.Entries[0].Index
