@@ -52,12 +52,21 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	return nil
 }
 
+// runningSuspectSince is the first entry version in which a backup that is still being made can become suspect.
+const runningSuspectSince = 12
+
 // markSuspect marks the other backups of a repository as suspect when one is damaged, since they may share data.
 // No newer backup references them until they are verified; otherwise the damage would spread to every later backup.
 func (s *State) markSuspect(damaged Backup) {
 	for id, b := range s.Backups {
-		if id != damaged.ID && b.Repository == damaged.Repository && b.State == BackupDone && !b.Suspect {
-			b.Suspect = true
+		if id == damaged.ID || b.Repository != damaged.Repository || b.Suspect {
+			continue
+		}
+		b.Suspect = b.State == BackupDone
+		if b.State == BackupRunning { // it may already have chosen the damaged backup as its base
+			b.Suspect = s.useVersion(runningSuspectSince)
+		}
+		if b.Suspect {
 			s.Backups = withKey(s.Backups, id, b)
 		}
 	}
@@ -113,5 +122,6 @@ func (s *State) endTask(e Entry, o Operation) {
 	b.State = BackupFailed
 	b.Ended = max(e.At, 1)
 	b.Fault = clip(o.Reason)
+	b.Suspect = false
 	s.Backups = withKey(s.Backups, b.ID, b)
 }

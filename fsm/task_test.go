@@ -516,3 +516,29 @@ func TestOnlyThreeAutomaticRestoresADayArePrompt(t *testing.T) {
 		}
 	}
 }
+
+func TestABackupThatRunsWhileDamageIsFoundIsSuspect(t *testing.T) {
+	for name, c := range map[string]struct {
+		version uint32
+		outcome Outcome
+		want    bool
+	}{
+		"it is stored":            {runningSuspectSince, Done, true},
+		"it fails":                {runningSuspectSince, Failed, false},
+		"beside an older program": {runningSuspectSince - 1, Done, false},
+	} {
+		s := heldAt(c.version, withBackup(t))
+		making := s.Index + 1
+		s = play(t, must(t, s, startBackup("b2")), "prepare b", "ok b", "copy b", "ok b", "store b")
+		verifying := s.Index + 1
+		s = play(t, must(t, s, startTask(KindVerify)), "check b")
+		s = must(t, s, reports(2, of(verifying), damaged))
+		if c.outcome == Done {
+			s = must(t, s, reports(4, of(making), reportStored(stored())))
+		}
+		s = must(t, s, FinishOperation{ID: making, Number: 4, Step: StepStore, Outcome: c.outcome})
+		if got := backup(s, "b2").Suspect; got != c.want {
+			t.Errorf("%s: got suspect %v, want %v", name, got, c.want)
+		}
+	}
+}
