@@ -177,10 +177,39 @@ func (s *State) changeChain(e Entry, id string) error {
 		s.LastBlock = chain.Block{}
 		s.After = chain.Block{}
 		s.Final = chain.Block{}
+		s.restartBlockSchedules()
 		s.addHistory(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
 	}
 	s.Cluster.ChainID = id
 	return nil
+}
+
+// blockScheduleRestartSince is the first entry version in which a change of the chain affects plans and jobs.
+const blockScheduleRestartSince = 12
+
+// restartBlockSchedules makes the plans and jobs that repeat by blocks count from the start of a new chain. If its head
+// is further on, they skip ahead as after an outage.
+func (s *State) restartBlockSchedules() {
+	for id, p := range s.Plans {
+		if p.Blocks == 0 {
+			continue
+		}
+		if s.useVersion(blockScheduleRestartSince) {
+			p.DueBlock = p.Blocks
+			p.FiredAt = 0
+			s.Plans = withKey(s.Plans, id, p)
+		}
+	}
+	for _, j := range s.Jobs {
+		if j.Spec.When.Blocks == 0 {
+			continue
+		}
+		if s.useVersion(blockScheduleRestartSince) {
+			j.Due = int64(j.Spec.When.Blocks)
+			j.Fired = 0
+			s.putJob(j)
+		}
+	}
 }
 
 func (c SetCluster) apply(s *State, e Entry) error {

@@ -112,3 +112,29 @@ func TestAnOlderMemberFixesTheLease(t *testing.T) {
 		t.Error("the switch would be sent to a member that cannot read it")
 	}
 }
+
+func TestSchedulesByBlocksStartAgainOnANewChain(t *testing.T) {
+	const since = blockScheduleRestartSince
+	newChain := strings.Repeat("d1", 32)
+	old := must(t, withVersions(t), PatchCluster{ChainID: &chainID}, PutPlan{planned(byBlocks)}, skips(atBlock))
+	old = must(t, old, PutJob{Spec: actionJob(scheduled(JobSchedule{Blocks: 300})), Due: 5000})
+	old = walkJob(t, old, fireJob(), signTx("1"), succeed)
+	positions := func(s *State) [4]int64 {
+		return [4]int64{int64(nightly(s).DueBlock), nightly(s).FiredAt, s.Jobs["j"].Due, s.Jobs["j"].Fired}
+	}
+	for name, c := range map[string]struct {
+		version uint32
+		chain   string
+		want    [4]int64
+		level   uint32
+	}{
+		"a new chain":             {since, newChain, [4]int64{int64(nightly(old).Blocks), 0, 300, 0}, since},
+		"the same chain":          {since, chainID, positions(old), old.Level},
+		"beside an older program": {since - 1, newChain, positions(old), old.Level},
+	} {
+		s := must(t, heldAt(c.version, old), PatchCluster{ChainID: &c.chain})
+		if got := positions(s); got != c.want || s.Level != c.level {
+			t.Errorf("%s: got the due and fired blocks %v at level %d, want %v at %d", name, got, s.Level, c.want, c.level)
+		}
+	}
+}
