@@ -83,7 +83,7 @@ func (c PutToken) apply(s *State, e Entry) error {
 		return ErrToken.with("ID %q and name %q must each have 1 to %d bytes and no control characters",
 			t.ID, t.Name, maxNameLength)
 	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin && t.Role != RoleWorker:
-		return ErrToken.with("role %q is not %s, %s or %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
+		return ErrToken.with("role %q is not %s, %s, %s or %s", t.Role, RoleRead, RoleOperate, RoleAdmin, RoleWorker)
 	case !isSHA256(t.Hash):
 		return ErrToken.with("its hash must be a SHA-256 in lowercase hex")
 	case t.Expires < 0:

@@ -300,3 +300,13 @@ func TestAdmitted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnknownRoleIsRefusedWithAllRoles(t *testing.T) {
+	s := leased(t)
+	token := Token{ID: "t", Name: "t", Role: "work", Hash: strings.Repeat("ab", 32)}
+	_, r := s.Apply(stamp(s, PutToken{token}))
+	const want = "read, operate, admin or worker"
+	if r.Err == nil || !strings.Contains(r.Err.Error(), want) {
+		t.Errorf("got %v, want a refusal with %q", r.Err, want)
+	}
+}
