@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,9 +78,10 @@ func planScheduledHandoff(
 	}
 	switch {
 	case now.After(deadline):
-		if leaderSince.After(deadline) || reason == "" {
+		if leaderSince.After(deadline) {
 			reason = "the cluster had no leader at that time"
 		}
+		reason = cmp.Or(reason, "it could not be started in time")
 		return fsm.FireHandoff{ID: id, Skip: fmt.Sprintf("it was due at %s: %s", chain.UTC(h.At), reason)}, true
 	case reason != "":
 		return fsm.FireHandoff{}, false

@@ -26,6 +26,8 @@ func TestPlanPlanned(t *testing.T) {
 		"nobody led": {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true },
 			maxHandoffDelay + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: the cluster had no leader at that time",
 			testNow.Add(maxHandoffDelay + 1)},
+		"its start was refused": {"b", nil,
+			maxHandoffDelay + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: it could not be started in time", time.Time{}},
 		"the target produces": {"a", nil, 0, "skip: a was already the holder", time.Time{}},
 		"another one runs":    {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Operations = append(s.Operations, busy) }, 0, "wait", time.Time{}},
 		"another one runs for long": {"b",
