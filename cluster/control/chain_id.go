@@ -80,6 +80,16 @@ func wrongChainReason(s *fsm.State, reported string) string {
 		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
 }
 
+// checkChainDigits refuses an operator's chain id that begins like own, the local node's, but ends differently. The
+// members' reports are too short to show such a typo.
+func checkChainDigits(id, own string) error {
+	if id == own || len(own) < chainDigits || !strings.HasPrefix(id, own[:chainDigits]) {
+		return nil
+	}
+	return Refuse(fsm.ErrConfig, "that chain id begins like the one of this member's node, but ends differently",
+		"run: roundtable config set chain_id="+own)
+}
+
 // checkChainID refuses an operator's chain id if it would stop production or leave no member fit.
 func checkChainID(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
 	if id == s.Cluster.ChainID {

@@ -90,6 +90,10 @@ func TestOperatorChangesTheChain(t *testing.T) {
 	refused("no member's node is on that chain")
 
 	putOnChain(peers, secondChain, "b")
+	m.node.view.ChainID = secondChain[:len(secondChain)-1] + "0"
+	refused("ends differently")
+
+	m.node.view.ChainID = secondChain
 	if _, err := m.Change(t.Context(), fsm.PatchCluster{ChainID: &secondChain}, ""); err != nil {
 		t.Fatal(err)
 	}

@@ -30,6 +30,11 @@ func (m *Manager) checkPatch(c fsm.PatchCluster) error {
 			return err
 		}
 	}
+	if c.ChainID != nil && m.node != nil {
+		if err := checkChainDigits(*c.ChainID, m.node.View().ChainID); err != nil {
+			return err
+		}
+	}
 	if c.ChainID != nil {
 		if err := checkChainID(s, m.cluster.Peers(), *c.ChainID, m.slotNow()); err != nil {
 			return err
