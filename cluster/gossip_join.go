@@ -21,6 +21,7 @@ func (g *gossip) join(ctx context.Context) {
 	logged := false
 	answered := map[string]time.Time{} // when each configured address last answered
 	for {
+		g.forgetBanned()
 		targets := g.addressesToTry(answered)
 		if len(targets) == 0 {
 			wait = rejoinInterval
@@ -143,6 +144,16 @@ func (g *gossip) forget(id string) {
 	}
 	g.mu.Unlock()
 	g.saveAddresses()
+}
+
+// forgetBanned forgets the managers that an operator has removed, since their hosts may be somebody else's by now. One
+// that is invited again makes contact itself.
+func (g *gossip) forgetBanned() {
+	for id := range g.addresses() {
+		if g.banned(id) {
+			g.forget(id)
+		}
+	}
 }
 
 // cacheHostAddresses remembers the addresses of the live members' hosts. Non-members are ignored, since they could fill

@@ -272,6 +272,30 @@ func TestRemovingAMemberAgainSucceeds(t *testing.T) {
 	})
 }
 
+func TestNobodyKeepsDialingARemovedMember(t *testing.T) {
+	virtual(t, 1, func(w *world) error {
+		err := inOrder(
+			func() error { return w.makeLeader("m1") },
+			func() error { return w.crash("m3") },
+			func() error { return w.remove("m1", "m3") },
+		)
+		if err != nil {
+			return err
+		}
+		time.Sleep(2 * time.Minute)
+		nextOwner, err := w.hub.Network("m3").Listen(w.hub.GossipAddr("m3"))
+		if err != nil {
+			return err
+		}
+		time.AfterFunc(time.Minute, func() { _ = nextOwner.Close() })
+		conn, _ := nextOwner.Accept()
+		if conn == nil {
+			return nil
+		}
+		return errors.Join(fmt.Errorf("got a connection from %s, want none", conn.RemoteAddr()), conn.Close())
+	})
+}
+
 func TestRemovingAMemberAgainRevokesWhatItWasGivenSince(t *testing.T) {
 	virtual(t, 1, func(w *world) error {
 		var unused fsm.UseInvite
