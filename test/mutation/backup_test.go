@@ -142,7 +142,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "turn: the holder is backed up", guard: neverHolder, file: "fsm/task_turn.go",
-		edits: []string{"case (o.usesNodeData() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id &&", "case false &&"},
+		edits: []string{"case needsNode && holds &&", "case false &&"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a failover comes while a backup is prepared: the new holder is told to stop its node (it looks again before it does)",
 	},
