@@ -60,7 +60,7 @@ var _ = register(
 	},
 	mutant{
 		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
-		edits: []string{"n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now) &&", "n.ownVoteIsLate(in.now) &&"},
+		edits: []string{":= n.ownVoteIsLate(in.now) && n.othersAreVoting(in.now)", ":= n.ownVoteIsLate(in.now)"},
 		pkg:   "cluster/control", by: []string{"TestPlanVoteTimeout"},
 		world: "as above: nodeos never gets to pause itself",
 	},
