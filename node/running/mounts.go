@@ -1,6 +1,7 @@
 package running
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -44,6 +45,30 @@ func (p Proc) ownMounts() nodedirs.Mounts {
 func (p Proc) Mount(path string) (point string, volatile bool) {
 	m, _ := p.ownMounts().Of(path)
 	return m.Point, m.InMemory()
+}
+
+// maxLinks is the kernel's limit on the symbolic links in one path.
+const maxLinks = 40
+
+// followAbsoluteLinks replaces each absolute link in a path of the process whose root folder is root. The kernel would
+// look for the link's target on the host instead. A part that cannot be read as a link stays as it is.
+func followAbsoluteLinks(root, path string) string {
+	done := "/"
+	rest := strings.Split(path, "/")
+	for links := 0; len(rest) > 0; {
+		done = filepath.Join(done, rest[0])
+		rest = rest[1:]
+		if done == "/" { // root itself is a link in /proc
+			continue
+		}
+		target, err := os.Readlink(filepath.Join(root, done))
+		if err == nil && filepath.IsAbs(target) && links < maxLinks {
+			links++
+			done = "/"
+			rest = append(strings.Split(target, "/"), rest...)
+		}
+	}
+	return done
 }
 
 // within returns path relative to dir, and whether it is inside dir.

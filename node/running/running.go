@@ -241,6 +241,7 @@ func (p Proc) readConfig(n *Node) error {
 	readable := config
 	if n.pathMap != nil {
 		n.root = p.path(n.PID, "root")
+		config = followAbsoluteLinks(n.root, config)
 		readable = filepath.Join(n.root, config)
 	}
 	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(n.data)

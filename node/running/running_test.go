@@ -162,3 +162,26 @@ func TestContainer(t *testing.T) {
 		t.Errorf("the container's own layer is at %q", at)
 	}
 }
+
+func TestAnAbsoluteLinkIsFollowedInsideTheContainer(t *testing.T) {
+	for link, target := range map[string]string{"config/config.ini": "/shared/config.ini", "config": "/shared"} {
+		t.Run(link, func(t *testing.T) {
+			h := newHost(t)
+			h.write("proc/self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n")
+			h.process("50", "/", "/root", []string{"HOME=/root"}, "/usr/bin/nodeos", "--config-dir", "/config")
+			h.link("proc/50/ns/mnt", "mnt:[2]")
+			h.link("proc/50/root", h.root+"/merged")
+			h.write("proc/50/mountinfo", "90 80 0:52 / / rw - overlay overlay rw\n"+
+				"91 90 8:1 /etc/nodeos /shared rw - ext4 /dev/sda1 rw\n")
+			h.write("merged/shared/config.ini", "producer-name = mybp\n")
+			h.link("merged/"+link, target)
+			n, err := h.proc().At(50)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := n.Get("producer-name"); got != "mybp" || n.ConfigFile != "/etc/nodeos/config.ini" {
+				t.Errorf("got the producer %q from %q, want mybp from /etc/nodeos/config.ini", got, n.ConfigFile)
+			}
+		})
+	}
+}
