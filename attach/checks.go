@@ -143,6 +143,7 @@ func (m *move) checkChain(_ context.Context, now *survey) error {
 		old = now.chainID
 	}
 	differs := chainsDiffer(cluster, old)
+	joinsAsProducer := m.oldSigns && m.plan != nil && !r.Founded
 	switch {
 	case differs && m.detaching():
 		return &Problem{
@@ -157,7 +158,7 @@ func (m *move) checkChain(_ context.Context, now *survey) error {
 		}
 	case m.detaching():
 		return m.checkData(now)
-	case cluster != "" && old == "" && m.oldSigns && m.plan != nil && !r.Founded:
+	case cluster != "" && old == "" && joinsAsProducer:
 		return m.cannotTell(now, "whether this nodeos is on the cluster's chain, because it has no chain API that answers",
 			"enable eosio::chain_api_plugin on a local address, restart nodeos, and repeat the command")
 	}

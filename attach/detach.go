@@ -144,7 +144,11 @@ func (m *move) checkDetach(ctx context.Context) (*survey, error) {
 // endsOutage reports whether a refused detach should give production back to the cluster, because an interrupted run
 // has left neither side signing.
 func (m *move) endsOutage(state State) bool {
-	return m.oldSigns && m.r.Step != Attached && state.Members > 0 && state.holder() == "" && !m.thirdMaySign
+	if !m.oldSigns || m.r.Step == Attached {
+		return false
+	}
+	hasNoHolder := state.Members > 0 && state.holder() == ""
+	return hasNoHolder && !m.thirdMaySign
 }
 
 // mayEndOutage is endsOutage for a manager that an interrupted run has stopped, and that could be started.

@@ -83,7 +83,13 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 // canStartManager reports whether the home still belongs to a member.
 func (m *move) canStartManager() bool {
 	r := m.r
-	return r.hasHome() && !r.Others && r.Step != Kept && !r.homeRenamed() && (r.installed() || m.service != nil)
+	if !r.hasHome() || r.Others {
+		return false
+	}
+	if r.Step == Kept || r.homeRenamed() {
+		return false
+	}
+	return r.installed() || m.service != nil
 }
 
 // installed reports whether the files that attach adds for the manager's unit are in place. On error a file counts as
@@ -110,7 +116,10 @@ func (m *move) awaitNode(ctx context.Context, awaitReady bool, limit time.Durati
 		if state.Node != "running" {
 			started = m.Now()
 		}
-		if !awaitReady || state.Ready || state.Node == "failed" || state.holder() != "" || m.since(started) > stuckTimeout {
+		if !awaitReady || state.Ready || state.holder() != "" {
+			return "", nil
+		}
+		if state.Node == "failed" || m.since(started) > stuckTimeout { // it will not become ready
 			return "", nil
 		}
 		return "it is not ready: " + state.Reason, nil

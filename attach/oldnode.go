@@ -96,10 +96,10 @@ func processList(nodes []oldNode) string {
 	return strings.Join(all, ", ")
 }
 
-// oldNodeServing reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
-// signal, long before it has written its state. head carries the head block number from one call to the next. On error
+// probeOldNode reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
+// signal, long before it has written its state. It updates head, the head block number, for the next call. On error
 // it returns false. That hands nothing over: production moves only after the wait for the process.
-func (m *move) oldNodeServing(ctx context.Context, head *uint32) bool {
+func (m *move) probeOldNode(ctx context.Context, head *uint32) (isServing bool) {
 	const limit = 500 * time.Millisecond // keep it short, to notice the process's exit quickly
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -36,7 +36,8 @@ func (s *Steps) PlanDetach(ctx context.Context, r *Record, keep bool) ([]string,
 	planned.Produced = m.oldSigns
 	lines := planned.detachSummary(false)
 	isUndecided := now.schedules == nil && !r.staysPassive(now.setup)
-	isPaused := r.Paused || r.PausedByArgument || startsPaused(now.setup.settings) || (!isUndecided && m.needsPause(ctx))
+	pausesItself := r.Paused || r.PausedByArgument || startsPaused(now.setup.settings)
+	isPaused := pausesItself || (!isUndecided && m.needsPause(ctx))
 	if !m.oldSigns && len(now.setup.accounts) > 0 && isPaused {
 		lines = append(lines, "It returns paused, and signs nothing until you resume it.")
 	}

@@ -135,7 +135,7 @@ func (m *move) awaitSwitch(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.plan == nil && !m.oldNodeServing(ctx, new(uint32)) { // it is shutting down, and time is short
+	if m.plan == nil && !m.probeOldNode(ctx, new(uint32)) { // it is shutting down, and time is short
 		return ctx.Err()
 	}
 	if m.oldSigns {

@@ -110,11 +110,14 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if len(old) == 0 {
 		return "", nil
 	}
-	if (e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())) &&
-		e.oldNodeServing(ctx, &e.head) {
-		return "", &Problem{
-			fmt.Sprintf("%s did not stop the old node: it is still running as %s", e.r.Owner, processList(old)),
-			"check how it is stopped, and that no supervisor restarts it; then repeat the command",
+	isOverdue := e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())
+	if isOverdue {
+		isServing := e.probeOldNode(ctx, &e.head)
+		if isServing {
+			return "", &Problem{
+				fmt.Sprintf("%s did not stop the old node: it is still running as %s", e.r.Owner, processList(old)),
+				"check how it is stopped, and that no supervisor restarts it; then repeat the command",
+			}
 		}
 	}
 	if err := e.takeOverEarly(ctx, old); err != nil {

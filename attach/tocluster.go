@@ -102,8 +102,9 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 		t.reason = missing
 		t.reasonAt = t.Now()
 	}
-	if missing != "" && t.since(t.reasonAt) > stuckTimeout &&
-		(t.production == nil || t.production.readyAt.IsZero() || t.result != "") {
+	isStuck := missing != "" && t.since(t.reasonAt) > stuckTimeout
+	awaitsBlock := t.production != nil && !t.production.readyAt.IsZero() && t.result == ""
+	if isStuck && !awaitsBlock {
 		return "", &Problem{missing, ""}
 	}
 	return missing, nil

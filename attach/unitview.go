@@ -45,8 +45,9 @@ func (u Unit) Denies(path string, write bool) error {
 		})
 	}
 	protectHome := u["ProtectHome"]
-	readOnly := (u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev")) ||
-		(protectHome == "read-only" && inAny(userHomes))
+	inProtectedSystem := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev")
+	inProtectedHome := protectHome == "read-only" && inAny(userHomes)
+	readOnly := inProtectedSystem || inProtectedHome
 	switch {
 	case inAny(userHomes) && (protectHome == "yes" || (protectHome == "tmpfs" && !mounted)):
 		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
