@@ -15,4 +15,6 @@
 // The checker (internal/checker) reads each node's ledger (its log of signed blocks) and final chain. It shares no code
 // with the product, not even the slot arithmetic. Package stall measures the machine's stalls; slots missed during one
 // are excused.
+//
+// Tags such as [L12] name the rules in docs/design/lease.md.
 package drill

@@ -152,7 +152,9 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err == nil {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	}
-	e.LastSlot, e.Revived, e.Exposure = slotAt(time.Now()), d.revived, exposed()
+	e.LastSlot = slotAt(time.Now())
+	e.Revived = d.revived
+	e.Exposure = exposed()
 	if v, viewErr := d.currentView(ctx); viewErr == nil {
 		e.To = v.Holder
 	}

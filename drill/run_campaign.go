@@ -188,7 +188,9 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 	if err != nil {
 		return 0, Report{}, err
 	}
-	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // needed to keep the logs if a limit is exceeded
+	r.Nodeos = s.opts.Nodeos
+	r.Scenario = c.Scenario
+	r.Limit = c.limit() // needed to keep the logs if a limit is exceeded
 	d := &drill{Sandbox: s, machine: c.machine, length: c.length, inWindow: c.InWindow,
 		faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false

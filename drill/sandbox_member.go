@@ -112,8 +112,9 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	}
 	for _, pid := range list { // a child may also be a check script, or may not have executed nodeos yet
 		exe, err := os.Stat(proc.Default.Path(pid, "exe"))
-		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, exe) }) &&
-			(!os.SameFile(manager, exe) || isStandIn(pid)) && !isVersionOrHelp(pid) {
+		isRun := func(program os.FileInfo) bool { return os.SameFile(program, exe) }
+		runsNodeProgram := err == nil && slices.ContainsFunc(programs, isRun)
+		if runsNodeProgram && (!os.SameFile(manager, exe) || isStandIn(pid)) && !isVersionOrHelp(pid) {
 			nodes = append(nodes, pid)
 		} else {
 			others = append(others, pid)

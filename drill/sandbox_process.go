@@ -34,7 +34,10 @@ func startProcess(where *namespace, name string, args []string, dir, log string,
 	}
 	defer out.Close()
 	cmd := exec.Command(name, args...) //nolint:noctx // it outlives every context; stop and kill end it
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = dir, out, out, append(os.Environ(), env...)
+	cmd.Dir = dir
+	cmd.Stdout = out
+	cmd.Stderr = out
+	cmd.Env = append(os.Environ(), env...)
 	started := time.Now()
 	// SpareGroup: when the drill kills a manager, the rest of its process group must be left running.
 	c, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL, SpareGroup: true, Around: where.run})

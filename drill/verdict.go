@@ -147,7 +147,9 @@ func (r Report) overrunsWith(v excuse.Verdict) (list []string) {
 // OK reports whether nothing was signed twice or without the lease, every run recovered, and the nodes ended with the
 // same chain.
 func (r Report) OK() bool {
-	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
+	signedSafely := r.Doubled == 0 && len(r.Outside) == 0
+	recovered := r.Unrecovered == 0 && r.Forks == 0
+	return signedSafely && recovered && len(r.Failures) == 0
 }
 
 // Broken lists the missed-slot limits that were exceeded, even allowing for machine stalls: a planned operation or

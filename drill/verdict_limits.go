@@ -39,8 +39,11 @@ func (l *limits) limitFor(o Options) int {
 // assumesSteadyState reports whether the limit for these options assumes a short reserve and a holder that is not the
 // raft leader.
 func (l *limits) assumesSteadyState(o Options) bool {
-	return l != nil && !l.holderUnaffected && l.adaptive < l.fixed && !o.FixedLease &&
-		o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
+	dependsOnReserve := l != nil && !l.holderUnaffected && l.adaptive < l.fixed
+	if !dependsOnReserve || o.FixedLease {
+		return false
+	}
+	return o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
 }
 
 // tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby uses the

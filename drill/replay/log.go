@@ -165,7 +165,9 @@ func committed(logs []raftLog) (entries map[uint64]raft.Log, last uint64) {
 		var best uint64
 		for term, n := range votes {
 			if 2*(n+compacted) > len(logs) && term >= best {
-				entries[i], last, best = held[term], i, term
+				entries[i] = held[term]
+				last = i
+				best = term
 			}
 		}
 	}

@@ -244,7 +244,9 @@ func trackEpochs(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 	}
 	if after.Lease.Epoch != before.Lease.Epoch {
 		s := epochOf(after.Lease)
-		s.By, s.Index, s.At = e.Command.Kind(), e.Index, time.UnixMilli(e.At).UTC()
+		s.By = e.Command.Kind()
+		s.Index = e.Index
+		s.At = time.UnixMilli(e.At).UTC()
 		if g, ok := e.Command.(fsm.Grant); ok {
 			s.Reason = g.Reason
 		}
