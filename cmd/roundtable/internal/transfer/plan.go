@@ -66,12 +66,8 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	if err := p.addSettings(b); err != nil {
 		return nil, err
 	}
-	if len(b.Jobs) > 0 && p.accepts(sharedconf.JobFiles) {
-		for _, f := range b.Jobs {
-			if err := p.addFixedFile(f); err != nil {
-				return nil, err
-			}
-		}
+	if err := p.addJobs(b); err != nil {
+		return nil, err
 	}
 	if !b.Partial {
 		p.noteUnmatched()
@@ -95,17 +91,31 @@ func (p *Plan) note(format string, args ...any) {
 	}
 }
 
-// accepts reports whether this host imports a set of settings, and adds a note if not.
-func (p *Plan) accepts(topic sharedconf.Topic) bool {
+// addJobs adds the export's job files, if this host imports them.
+func (p *Plan) addJobs(b *bundle) error {
+	if len(b.Jobs) == 0 {
+		return nil
+	}
+	if !fields.Shares(p.config, sharedconf.JobFiles) {
+		p.noteSkipped(sharedconf.JobFiles)
+		return nil
+	}
+	for _, f := range b.Jobs {
+		if err := p.addFixedFile(f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteSkipped adds a note that says why this host does not import a set of settings.
+func (p *Plan) noteSkipped(topic sharedconf.Topic) {
 	switch {
-	case fields.Shares(p.config, topic):
-		return true
 	case slices.Contains(p.config.Manager.OwnSettings, topic.Group()):
 		p.note("skipped %s: it is in manager.own_settings", topic.Group())
 	case topic != sharedconf.Credentials: // the repositories' note covers credentials
 		p.note("skipped %s: a member with this role does not need it", topic.Group())
 	}
-	return false
 }
 
 const keptNote = "kept %s, which is not in the export; if unintended, copy it to the other host or remove it here"
@@ -173,7 +183,15 @@ func (p *Plan) addSettings(b *bundle) error {
 		if !defaults[s.Key].Shared {
 			return hint.With(fmt.Errorf("the export has %.80q, which is not a shared setting", s.Key), upgradeHint)
 		}
-		if p.accepts(defaults[s.Key].Topic) && !p.keepsLocalValue(s, b) {
+		topic := defaults[s.Key].Topic
+		switch {
+		case !fields.Shares(p.config, topic):
+			p.noteSkipped(topic)
+		case s.Key == "notify.format" && p.keepsWebhook(b): // the format belongs to the webhook
+			p.note(keptNote, webhookKey)
+		case p.keepsLocalValue(s):
+			p.note(keptNote, s.Key)
+		default:
 			accepted = append(accepted, s)
 			p.values[s.Key] = s.Value
 		}
@@ -198,18 +216,19 @@ func (p *Plan) addSettings(b *bundle) error {
 
 // keepsLocalValue reports whether a setting is left unchanged, because the export would disable this host's
 // notification receiver, credentials or encryption.
-func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
-	if s.Key == "notify.format" { // keep the format whenever the webhook is kept
-		webhook := slices.IndexFunc(b.Settings, func(s setting) bool { return s.Key == "notify.webhook_file" })
-		return webhook >= 0 && p.keepsLocalValue(b.Settings[webhook], b)
-	}
+func (p *Plan) keepsLocalValue(s setting) bool {
 	own, exists := fields.ByKey(p.config)[s.Key]
 	isEmpty := func(value []byte) bool { return string(value) == `""` || string(value) == "[]" }
-	if !exists || !isEmpty(s.Value) || isEmpty(literal(own)) || (own.File() == "" && own.Topic != sharedconf.Encryption) {
-		return false
-	}
-	p.note(keptNote, s.Key)
-	return true
+	wouldBeCleared := exists && isEmpty(s.Value) && !isEmpty(literal(own))
+	return wouldBeCleared && (own.File() != "" || own.Topic == sharedconf.Encryption)
+}
+
+const webhookKey = "notify.webhook_file"
+
+// keepsWebhook reports whether this host's webhook is left unchanged.
+func (p *Plan) keepsWebhook(b *bundle) bool {
+	webhook := slices.IndexFunc(b.Settings, func(s setting) bool { return s.Key == webhookKey })
+	return webhook >= 0 && p.keepsLocalValue(b.Settings[webhook])
 }
 
 func (p *Plan) edit(current fields.Field, defaultValue []byte) {

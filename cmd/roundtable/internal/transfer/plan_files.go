@@ -28,7 +28,9 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 			return err
 		}
 	}
-	f, home, old := *s.File, p.config.Manager.Home, fields.ByKey(p.config)[s.Key].File()
+	f := *s.File
+	home := p.config.Manager.Home
+	old := fields.ByKey(p.config)[s.Key].File()
 	same := hasContent(old, f)
 	if _, inHome := userpath.Inside(home, old); same && !inHome { // such as a mounted secret
 		p.values[s.Key] = literal(current)
