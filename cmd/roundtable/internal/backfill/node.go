@@ -88,7 +88,9 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	folders := []string{"--config-dir", configDir, "--data-dir", filepath.Join(dir, "data")}
 	addresses := []string{"--http-server-address", http, "--p2p-listen-endpoint", "127.0.0.1:0"}
 	cmd := exec.CommandContext(ctx, j.Nodeos, slices.Concat(folders, source, addresses)...)
-	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{deepMind}
+	cmd.Stdout = log
+	cmd.Stderr = log
+	cmd.ExtraFiles = []*os.File{deepMind}
 	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
 	if err != nil {
 		return nil, errors.Join(err, output.Close())

@@ -105,11 +105,12 @@ func Select(plan []byte, index int) (Range, error) {
 }
 
 func (r Range) check() error {
+	beginsBundle := r.First == firstBlock || (r.First > firstBlock && r.First%bundleSize == 0)
+	endsBundle := r.Last%bundleSize == bundleSize-1
 	switch {
 	case (r.Snapshot == "") == (r.Genesis == ""):
 		return errors.New("it needs either a snapshot or a genesis")
-	case r.First < firstBlock || (r.First%bundleSize != 0 && r.First != firstBlock) || r.Last%bundleSize != bundleSize-1 ||
-		r.Last < r.First:
+	case !beginsBundle || !endsBundle || r.Last < r.First:
 		return fmt.Errorf("blocks %d to %d are not whole bundles of %d", r.First, r.Last, bundleSize)
 	}
 	return nil

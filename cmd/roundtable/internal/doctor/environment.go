@@ -34,7 +34,9 @@ func (env Environment) WithRunning(ctx context.Context, host Host, home string) 
 }
 
 func (e *exam) checkEnvironment() {
-	l, env, name := e.checkFor("environment", ""), e.Environment, instance.Of(e.Home)
+	l := e.checkFor("environment", "")
+	env := e.Environment
+	name := instance.Of(e.Home)
 	var changed []string
 	for _, pair := range env.Pairs {
 		if variable, _, _ := strings.Cut(pair, "="); env.Running != nil && !slices.Contains(env.Running, pair) {

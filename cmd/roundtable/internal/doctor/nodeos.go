@@ -218,8 +218,11 @@ const (
 // isSpringSnapshotForLeap reports whether a Leap node would start from a Spring snapshot, which it cannot load.
 func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 	file := e.origin.File
-	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&
-		e.binaryTrusted && node.IsLeap5(ctx, e.nodePreview.Program)
+	startsFromSnapshot := e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive
+	if !startsFromSnapshot || !snapshotfile.HoldsSpring(file) {
+		return false
+	}
+	return e.binaryTrusted && node.IsLeap5(ctx, e.nodePreview.Program)
 }
 
 func (e *exam) checkData(ctx context.Context) {

@@ -86,8 +86,8 @@ func isSameMember(opts Options, old *config.Config) bool {
 	hasJoined := len(old.Manager.Join) > 0
 	if opts.Join != "" {
 		join, err := security.ParseJoin(opts.Join)
-		return err == nil && hasJoined && join.Member == old.Manager.ID && trustsAny(opts.Home, join.CAs) &&
-			isSameInvitation(opts)
+		hasSameID := err == nil && hasJoined && join.Member == old.Manager.ID
+		return hasSameID && trustsAny(opts.Home, join.CAs) && isSameInvitation(opts)
 	}
 	isPlanned := opts.Attached != nil // the accounts are known only then
 	sameAccounts := !isPlanned || slices.Equal(opts.Producers, old.Cluster.Producers)

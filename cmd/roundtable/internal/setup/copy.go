@@ -18,7 +18,8 @@ import (
 // copyHome installs a home that was created elsewhere. It copies only once, since a second copy would undo the
 // manager's certificate renewal and restore the initial tokens. The member's key is copied last, to mark completion.
 func copyHome(host Host, opts Options) error {
-	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
+	describesMembers := opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0
+	if opts.Home == "" || describesMembers {
 		return exit.Usagef("for example: --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
 	}
 	memberKey := security.InHome("").Key

@@ -254,7 +254,9 @@ func resetMembership(home string, last attempt, sameCluster, regenerate bool) er
 // files.
 func regenerateConfig(ctx context.Context, host Host, opts Options, options []byte) error {
 	if err := updateAttempt(opts.Home, func(a *attempt) {
-		a.Options, a.Join, a.Founds = "", opts.Join, opts.foundingIdentity()
+		a.Options = ""
+		a.Join = opts.Join
+		a.Founds = opts.foundingIdentity()
 	}); err != nil {
 		return err
 	}

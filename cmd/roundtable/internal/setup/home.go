@@ -238,7 +238,10 @@ func (m homeSpec) renderSigner(p func(format string, args ...any)) {
 	if m.Attached != nil && m.Attached.Settings.Keosd != "" {
 		p("kind = \"keosd\"")
 		p("url = %q", m.Attached.Settings.Keosd)
-	} else if p("kind = \"file\""); m.keyFile == "" {
+		return
+	}
+	p("kind = \"file\"")
+	if m.keyFile == "" {
 		p("key_file = \"keys\"")
 	} else {
 		p("key_file = %q", m.keyFile)

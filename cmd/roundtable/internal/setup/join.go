@@ -77,7 +77,8 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	m.Producers = joined.Producers
 	m.joins = joined.Join
 	m.NoProducer = len(joined.Producers) == 0
-	if m.NoProducer && opts.Signs() && (m.keyFile != "" || m.Guided || m.Attached != nil) {
+	getsKey := m.keyFile != "" || m.Guided || m.Attached != nil
+	if m.NoProducer && opts.Signs() && getsKey {
 		return exit.New(exit.Failed, "the cluster "+m.Cluster+" has no producer, so this host must have no key",
 			"delete the key from this host, and run this again with --no-producer")
 	}

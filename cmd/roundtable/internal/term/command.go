@@ -47,7 +47,9 @@ func beginsCommand(words []string) bool {
 	switch {
 	case strings.HasPrefix(first, "`"), slices.Contains(commandNames, first):
 		return true
-	case first == "" || first == "-" || slices.Contains(proseWords, first) || endsClause(first) || len(words) == 1:
+	case first == "" || first == "-" || slices.Contains(proseWords, first):
+		return false
+	case endsClause(first) || len(words) == 1:
 		return false
 	}
 	return option.MatchString(words[1])

@@ -80,6 +80,8 @@ func jobActions(d wire.JobDefinition) []wire.JobAction {
 func JobNext(j wire.Job, now time.Time) string {
 	d := j.Definition
 	at, err := time.Parse(time.RFC3339, j.Next)
+	runsByTime := d.Every != "" || d.Cron != "" || d.After != ""
+	runsByBlock := d.EveryBlocks != 0 || d.AtBlock != 0
 	switch {
 	case j.Disabled || j.Status == wire.JobOrphaned || j.Status == wire.JobFinished:
 		return "none"
@@ -95,7 +97,7 @@ func JobNext(j wire.Job, now time.Time) string {
 		return "after " + d.Follows
 	case d.After != "" && j.Firing != nil:
 		return "after the current run"
-	case d.Every != "" || d.Cron != "" || d.After != "" || d.EveryBlocks != 0 || d.AtBlock != 0:
+	case runsByTime || runsByBlock:
 		return "unknown"
 	case d.Range != nil:
 		return "when new blocks arrive"

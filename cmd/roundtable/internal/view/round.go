@@ -14,10 +14,11 @@ import (
 // RoundLine describes our next window and the current producer.
 func RoundLine(r wire.Round) string {
 	var parts []string
+	inOurWindow := r.Now != nil && r.Now.Ours && r.Current != nil && r.Current.First == r.Now.First
 	// If no slot has been counted, a node outside the cluster may be signing.
-	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First &&
-		r.Current.Signed+r.Current.Missed > 0 {
-		text := fmt.Sprintf("%s: %d of %d signed so far", oursLabel(r, n.Producer), r.Current.Signed, chain.WindowSlots)
+	if inOurWindow && r.Current.Signed+r.Current.Missed > 0 {
+		text := fmt.Sprintf("%s: %d of %d signed so far",
+			oursLabel(r, r.Now.Producer), r.Current.Signed, chain.WindowSlots)
 		if r.Current.Unconfirmed {
 			text += ", unconfirmed"
 		}
