@@ -85,7 +85,12 @@ func runAttach(
 	if err != nil {
 		return err
 	}
-	l.Home, o.Home, o.Cluster, o.Producers, o.Program, o.KeyFile = home, home, l.Cluster, l.Producers, l.Nodeos, l.KeyFile
+	l.Home = home
+	o.Home = home
+	o.Cluster = l.Cluster
+	o.Producers = l.Producers
+	o.Program = l.Nodeos
+	o.KeyFile = l.KeyFile
 	steps, done, err := newSteps(con, home)
 	if err != nil {
 		return err

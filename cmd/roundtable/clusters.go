@@ -97,7 +97,9 @@ func (r *clusterRow) ask(ctx context.Context, m machine) {
 		return
 	}
 	severity, text := worstAlert(alertsOf(o, localHome(cl)))
-	r.Cluster, r.State, r.Problem = o.Cluster, strings.ToLower(nagios[severity].word), exit.Scrub(text)
+	r.Cluster = o.Cluster
+	r.State = strings.ToLower(nagios[severity].word)
+	r.Problem = exit.Scrub(text)
 	r.Serving = o.Serving
 	if isHeld(o.Lease) {
 		r.Holder = o.Lease.Holder

@@ -29,7 +29,8 @@ type eventFilter struct {
 
 func (f eventFilter) matches(id wire.Cursor, e wire.Event) bool {
 	at, err := time.Parse(time.RFC3339, e.At)
-	return id.Compare(f.after) > 0 && strings.HasPrefix(e.Kind, f.kind) && (f.from.IsZero() || (err == nil && !at.Before(f.from)))
+	isRecentEnough := f.from.IsZero() || (err == nil && !at.Before(f.from))
+	return id.Compare(f.after) > 0 && strings.HasPrefix(e.Kind, f.kind) && isRecentEnough
 }
 
 func addFilterFlags(cmd *cobra.Command, since, kind *string) {

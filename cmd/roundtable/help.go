@@ -63,11 +63,13 @@ type helpPage struct {
 // within its second column.
 func (p helpPage) reflow(text string) string {
 	const minWrappedLength = 80 // a shorter line was broken on purpose
+	isProse := func(line string) bool { return line != "" && line[0] != ' ' }
 	var lines []string
 	for l := range strings.SplitSeq(text, "\n") {
 		first, _, _ := strings.Cut(l, " ")
-		if n := len(lines) - 1; n >= 0 && l != "" && l[0] != ' ' && lines[n] != "" && lines[n][0] != ' ' &&
-			length(lastLine(lines[n]))+1+length(first) > minWrappedLength {
+		n := len(lines) - 1
+		continuesProse := n >= 0 && isProse(l) && isProse(lines[n])
+		if continuesProse && length(lastLine(lines[n]))+1+length(first) > minWrappedLength {
 			lines[n] += "\n" + l
 			continue
 		}

@@ -45,7 +45,8 @@ A window is "not final" until it has been counted again on the irreversible chai
 the member that answers shows its "own count", or the time at which counting stopped.`,
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		if (hours && days) || (from != "" && !hours && !days) {
+		showsTotals := hours || days
+		if (hours && days) || (from != "" && !showsTotals) {
 			return exit.Usagef("example: roundtable round --hours --since 3d", "--since needs just one of --hours and --days")
 		}
 		w, err := parseFilter(from, "", con.now())

@@ -32,7 +32,9 @@ member's config.toml, which these commands never change: edit the file, check it
 	show := configGetCommand()
 	set := configSetCommand()
 	check := configCheckCommand()
-	show.GroupID, set.GroupID, check.GroupID = "cluster", "cluster", "file"
+	show.GroupID = "cluster"
+	set.GroupID = "cluster"
+	check.GroupID = "file"
 	cmd.AddCommand(show, set, check)
 	return cmd
 }

@@ -80,7 +80,9 @@ func alertsOf(o wire.Overview, home string) []wire.Alert {
 		list = append(list, wire.Alert{Code: wire.AlertNoHolder, Severity: wire.Critical, Text: "no member may sign"})
 	}
 	for _, m := range o.Members {
-		if home != "" && version != "dev" && m.ID == o.Member && m.Version != "" && m.Version != version {
+		isLocal := home != "" && m.ID == o.Member
+		runsOtherVersion := version != "dev" && m.Version != "" && m.Version != version
+		if isLocal && runsOtherVersion {
 			list = append(list, wire.Alert{
 				Code: "old_version", Severity: wire.Info, Member: m.ID,
 				Text: fmt.Sprintf("%s still runs roundtable %s, but %s is installed; reload one host after another",

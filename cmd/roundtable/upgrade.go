@@ -105,7 +105,8 @@ func oneTag(cmd *cobra.Command, args []string) error {
 func parseRow(text string) (wire.TableRow, error) {
 	path, value, ok := strings.Cut(text, "=")
 	parts := strings.Split(path, "/")
-	if !ok || len(parts) != 5 || parts[0] == "" || parts[2] == "" || parts[4] == "" {
+	namesField := len(parts) == 5 && parts[0] != "" && parts[2] != "" && parts[4] != ""
+	if !ok || !namesField {
 		return wire.TableRow{}, exit.Usagef("for example: --row eosio/eosio/global//nodeos=v1.2.3",
 			"--row %q is not CODE/SCOPE/TABLE/KEY/FIELD=VALUE", text)
 	}

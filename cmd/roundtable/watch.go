@@ -184,8 +184,10 @@ func nodeAddress(text string) (string, error) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
+	hasHost := err == nil && u.Hostname() != ""
+	hasExtras := hasHost && (u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "")
 	switch {
-	case err != nil || u.Hostname() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
+	case !hasHost || hasExtras:
 		return "", exit.Usagef(hint, "--node is not a valid nodeos address")
 	case u.Scheme != "http":
 		return "", exit.Usagef(hint+"; for a public API, use --chain-api", "--node: nodeos speaks http, not %s", u.Scheme)
