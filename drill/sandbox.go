@@ -171,7 +171,11 @@ func NewSandbox(o Options) (*Sandbox, error) {
 		return nil, err
 	}
 	s.http = s.client()
-	return s, s.setUp()
+	if err := s.setUp(); err != nil {
+		_ = os.Remove(filepath.Join(s.Dir, "producer.key")) // it has signed nothing, and would prevent a retry
+		return s, err
+	}
+	return s, nil
 }
 
 // chooseChain checks the chain's options and decides whether it has instant finality.

@@ -116,3 +116,14 @@ func TestASandboxDoesNotOverwriteAnother(t *testing.T) {
 		t.Error("the second sandbox replaced the key of the first")
 	}
 }
+
+func TestASandboxCanBeRetriedAfterAFailedSetup(t *testing.T) {
+	options := Options{Dir: t.TempDir(), Managers: 1, Profile: "mistyped"}
+	if _, err := NewSandbox(options); err == nil {
+		t.Fatal("got no error for an unknown profile, want one")
+	}
+	options.Profile = ""
+	if _, err := NewSandbox(options); err != nil {
+		t.Errorf("with corrected options: got %v, want a sandbox", err)
+	}
+}
