@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -202,10 +203,20 @@ func printNextStep(con *console, home string, o wire.Overview) {
 	}
 	switch {
 	case len(o.Members) < wanted:
-		con.printf("Next, invite another host: roundtable members add m%d%s", len(o.Members)+1, flag)
+		con.printf("Next, invite another host: roundtable members add %s%s", unusedMemberID(o.Members), flag)
 	case o.Lease.Yielded != nil:
 		con.printf("Next, stop any other node that signs for you, and start producing: roundtable takeover%s", flag)
 	default:
 		con.printf("Next: roundtable status%s", flag)
+	}
+}
+
+// unusedMemberID suggests an ID for the next member.
+func unusedMemberID(members []wire.Member) string {
+	for n := len(members) + 1; ; n++ {
+		id := fmt.Sprint("m", n)
+		if !slices.ContainsFunc(members, func(m wire.Member) bool { return m.ID == id }) {
+			return id
+		}
 	}
 }

@@ -69,3 +69,17 @@ func TestStopForCorrection(t *testing.T) {
 		})
 	}
 }
+
+func TestTheSuggestedMemberIDIsUnused(t *testing.T) {
+	for members, want := range map[string]string{"m1": "m2", "m2": "m3", "m1 m3": "m4", "east west": "m3"} {
+		var o wire.Overview
+		for id := range strings.FieldsSeq(members) {
+			o.Members = append(o.Members, wire.Member{ID: id})
+		}
+		var out strings.Builder
+		printNextStep(&console{machine: machine{stdout: &out}}, t.TempDir(), o)
+		if !strings.Contains(out.String(), "members add "+want) {
+			t.Errorf("with the members %s: got %q, want the advice to add %s", members, out.String(), want)
+		}
+	}
+}
