@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"io/fs"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/node/k1"
 	"roundtable/security"
 	"roundtable/test/noderig"
 )
@@ -328,5 +330,22 @@ func TestInitRefusesANodeosWithoutSlots(t *testing.T) {
 		if _, err := os.Stat(home); code != exit.Failed || !strings.Contains(errs, "signing gate") || err == nil {
 			t.Errorf("%q: exit %d: %s", form, code, errs)
 		}
+	}
+}
+
+func TestAWitnessIsNotSaidToUseAKey(t *testing.T) {
+	dir := t.TempDir()
+	keyFile := filepath.Join(dir, "producer.key")
+	key, err := k1.Generate(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(keyFile, []byte(key.Export()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out := mustRun(t, "init", "--home", filepath.Join(dir, "w"), "--id", "w", "--cluster", "prod", "--producers", "bp",
+		"--advertise", "127.0.0.1", "--witness", "--key-file", keyFile)
+	if strings.Contains(out, keyFile) {
+		t.Errorf("got %q, want no mention of the key file, which config.toml does not name", out)
 	}
 }

@@ -41,8 +41,8 @@ func (opts Options) spec(home, id, advertise string) homeSpec {
 	m := homeSpec{Options: opts, home: home, id: id, advertise: advertise,
 		witness: opts.Witness || slices.Contains(opts.Witnesses, id), nodeArgs: opts.NodeArgs, keyFile: opts.KeyFile,
 		peers: opts.Start.Peers}
-	if opts.Reader || slices.Contains(opts.Readers, id) {
-		m.reader = true
+	m.reader = opts.Reader || slices.Contains(opts.Readers, id)
+	if m.reader || m.witness {
 		m.keyFile = ""
 	}
 	return m
