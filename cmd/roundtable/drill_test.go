@@ -71,3 +71,15 @@ func TestADrillChecksItsReportFilesBeforeItRuns(t *testing.T) {
 		t.Errorf("a report in the drill's own folder: %v", err)
 	}
 }
+
+func TestASoakNamesItsOwnFolders(t *testing.T) {
+	reports := []drill.Report{{Dir: "/logs/soak-adaptive-2"}, {Dir: "/logs/soak-fixed-2"}}
+	for want, got := range map[string]string{
+		"/logs/soak-adaptive-2 and /logs/soak-fixed-2": soakFolders("/logs", reports),
+		"/logs": soakFolders("/logs", nil),
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

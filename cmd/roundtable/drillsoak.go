@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,7 +56,7 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 			if !keep && err == nil && !slices.ContainsFunc(reports, eventful) {
 				return os.RemoveAll(p.Sandbox.Dir)
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers are left in %s\n", p.Sandbox.Dir)
+			fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers are left in %s\n", soakFolders(p.Sandbox.Dir, reports))
 			return err
 		},
 	}
@@ -65,4 +66,16 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 	f.StringVar(&file, "json", "", "write a JSON report to this file")
 	clusterFlags(c, &p.Sandbox)
 	return c
+}
+
+// soakFolders names the clusters' folders, since the parent folder may also hold those of an earlier soak.
+func soakFolders(parent string, reports []drill.Report) string {
+	if len(reports) == 0 {
+		return parent
+	}
+	var dirs []string
+	for _, r := range reports {
+		dirs = append(dirs, r.Dir)
+	}
+	return strings.Join(dirs, " and ")
 }
