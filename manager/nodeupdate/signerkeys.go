@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -69,10 +70,13 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	u.mu.Lock()
 	conf := u.adopted
 	adopted := u.configs.Adopted
+	// A key that this manager found at its start is in u.Settings, so an inherited node lacks it whatever the hash. A node
+	// that must not sign for another reason still waits for its rollout.
+	inherited := u.outdated && u.Node.Problems()&health.NodeOutdated == 0
 	conf.Keys = u.signerKeys(conf)
 	hash, err := u.configs.put(conf)
 	u.mu.Unlock()
-	if err == nil && hash != adopted {
+	if err == nil && (hash != adopted || inherited) {
 		u.Log.Info("restarting the node, which cannot sign without the signer's new key", "config", hash)
 		err = u.become(ctx, "", hash, func(int, string) {})
 	}

@@ -15,6 +15,7 @@ import (
 	"roundtable/test/keosd"
 	"roundtable/test/loopback"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // TestKeysOfARemoteSigner: the node waits until the signer has told its keys, which are then in config.ini as questions to the gate. A key
@@ -78,5 +79,32 @@ func TestKeysOfARemoteSigner(t *testing.T) {
 	providers(first, second)
 	if v := r.View(); v.Healthy || !strings.Contains(v.Reason, "connection refused; start it") {
 		t.Errorf("a member that cannot sign: %+v", v)
+	}
+}
+
+func TestAnInheritedNodeIsRestartedForTheActiveKey(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.Up()
+	r.Produce()
+
+	// An earlier manager started the node before the key was in the key file.
+	path := filepath.Join(r.Cfg.Node.ConfigDir, "config.ini")
+	ini := string(noderig.Must[[]byte](t)(os.ReadFile(path)))
+	old := noderig.Must[*k1.PrivateKey](t)(k1.Generate(rand.Reader)).Public().String()
+	r.File("config.ini", strings.ReplaceAll(ini, r.BlockKeys()[0], old), r.Cfg.Node.ConfigDir)
+	r.home.Adopt(t.Context(), node.Kept{
+		Program:     noderig.Must[node.Program](t)(r.home.Chosen()),
+		StartedWith: func(_, _ []byte) bool { return false },
+	})
+	poll.Value(t, 20*time.Second, "unable to sign", r.NeedsRestartToSign, func(needs bool) bool { return needs })
+
+	before := r.Supervisor.Status().Starts
+	r.home.restartForKeys(t.Context(), clusterSays("", ""))
+	if got := r.Supervisor.Status().Starts; got != before+1 {
+		t.Errorf("got %d starts, want %d", got, before+1)
+	}
+	if got := string(noderig.Must[[]byte](t)(os.ReadFile(path))); got != ini {
+		t.Errorf("got the config.ini\n%s\nwant\n%s", got, ini)
 	}
 }
