@@ -100,7 +100,18 @@ func (u *Updater) FollowMap(ctx context.Context) {
 		}
 		stop()
 		wg.Wait()
+		if ctx.Err() == nil {
+			u.forgetConfigMap()
+		}
 	}
+}
+
+// forgetConfigMap drops what is known about a ConfigMap that is no longer watched, and ends its alert.
+func (u *Updater) forgetConfigMap() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.configMapState = configMapState{}
+	u.unreadable.Store(false)
 }
 
 // firstResponseTimeout is how long the node's first start waits for the API server before reporting the delay.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -202,4 +203,25 @@ func filesBelow(t *testing.T, dir string) map[string]string {
 		t.Fatal(err)
 	}
 	return all
+}
+
+func TestTheAlertOfAnUnreadableConfigMapEndsWithItsUse(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	withFile := *r.Cfg
+	api := r.configMapState()
+	api.Put(lines(""))
+	u := noderig.Must[*Updater](t)(r.openHome())
+	u.pod = api.Pod
+	ctx, cancel := context.WithCancel(t.Context())
+	var following sync.WaitGroup
+	following.Go(func() { u.FollowMap(ctx) })
+	defer following.Wait()
+	defer cancel()
+	<-u.configMapAnswered
+	api.Put(nil)
+	poll.Value(t, 20*time.Second, "the alert", u.unreadable.Load, func(raised bool) bool { return raised })
+
+	u.Configure(&withFile)
+	poll.Value(t, 10*time.Second, "the alert's end", u.unreadable.Load, func(raised bool) bool { return !raised })
 }
