@@ -33,15 +33,23 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	if err == nil {
 		u.Log.Warn("node cannot start, trying the new configuration", "config", hash, logkey.Reason, st.Reason)
 		err = u.Node.Supervisor.Stop(ctx) // stops the supervisor's retries
+		if err == nil {
+			err = u.switchTo(v, conf)
+		}
+		u.Node.OrderStart()
 	}
-	if err == nil {
-		err = u.switchTo(v, conf)
-	}
-	u.Node.OrderStart()
 	if err != nil {
-		u.mu.Lock()
-		u.report("", "the node cannot start, and the fallback failed: "+reason(err))
-		u.mu.Unlock()
+		u.reportFallback("the node cannot start, and the fallback failed: " + reason(err))
+	}
+}
+
+// reportFallback reports a fallback's failure once. report alone would repeat it after each checkDisk.
+func (u *Updater) reportFallback(problem string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if problem != u.fallbackProblem {
+		u.fallbackProblem = problem
+		u.report("", problem)
 	}
 }
 
@@ -55,6 +63,7 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	if st.State == node.StateRunning {
 		u.writtenWhileDown = ""
 		u.keyTaken = false
+		u.fallbackProblem = ""
 		if err := u.configs.update(func(k *configIndex) { k.Worked = u.view.Load().Config }); err != nil {
 			u.Log.Warn("cannot record which configuration the node started with", logkey.Err, err)
 		}

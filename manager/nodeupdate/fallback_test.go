@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
@@ -164,5 +165,31 @@ func TestFailsToStart(t *testing.T) {
 		if got := failsToStart(node.Status{State: c.state, LastExit: c.last}); got != c.want {
 			t.Errorf("%s after %v: %v", c.state, c.last, got)
 		}
+	}
+}
+
+func TestAFallbackThatIsRefusedIsReportedOnceAndStartsNothing(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.Cfg.Node.CrashBudget = 1
+	r.Template("no-such-option = 1\n")
+	if err := r.OpenHome(); err != nil {
+		t.Fatal(err)
+	}
+	r.RunNode()
+	r.Until("failed", func() bool { return r.Supervisor.Status().State == node.StateFailed })
+	r.File("versions/genesis/run.toml", "not toml")
+	r.Template("agent-name = two\n")
+	failed := r.Supervisor.Status()
+	for range 3 {
+		r.home.checkDisk()
+		r.home.startWithFallback(t.Context(), clusterSays("", ""))
+		time.Sleep(200 * time.Millisecond) // time for a start that must not happen
+	}
+	if got := r.Alarms(); len(got) != 1 {
+		t.Errorf("got the alarms %q, want one", got)
+	}
+	if st := r.Supervisor.Status(); st.Starts != failed.Starts && st.StartedAt.Before(failed.Next) {
+		t.Errorf("got a start at %s, want none before %s", st.StartedAt, failed.Next)
 	}
 }

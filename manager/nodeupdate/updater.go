@@ -79,6 +79,7 @@ type Updater struct {
 	overlaid         uint64   // configs.Overlaid at the last check
 	lastSignerKeys   []string // result of signerKeys at the last check
 	problem          string   // the last problem reported
+	fallbackProblem  string   // the last failure of a fallback since the node was running
 
 	written *configuration // the files as last read, even if they were rejected; nil before that
 
