@@ -325,7 +325,7 @@ func (c *configs) adopt(hash string) error {
 
 // prune removes all configurations except those in use, those listed in needed, and the most recent.
 func (c *configs) prune(needed ...string) error {
-	files, err := filepath.Glob(filepath.Join(c.dir, "*.json"))
+	names, err := fs.Glob(os.DirFS(c.dir), "*.json")
 	if err != nil {
 		return err
 	}
@@ -335,10 +335,11 @@ func (c *configs) prune(needed ...string) error {
 	}
 	var old []file
 	needed = append(needed, c.Adopted, c.Before, c.Worked)
-	for _, path := range files {
-		hash := strings.TrimSuffix(filepath.Base(path), ".json")
+	for _, name := range names {
+		path := filepath.Join(c.dir, name)
+		hash := strings.TrimSuffix(name, ".json")
 		info, err := os.Stat(path)
-		if err != nil || filepath.Base(path) == keptFile || slices.Contains(needed, hash) {
+		if err != nil || name == keptFile || slices.Contains(needed, hash) {
 			continue
 		}
 		old = append(old, file{path, info.ModTime().UnixNano()})

@@ -94,3 +94,25 @@ func TestConfigsAreKept(t *testing.T) {
 		t.Error("a damaged kept.json is taken for an empty one")
 	}
 }
+
+func TestAHomeWithBracketsIsCleanedUp(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "bp[1]")
+	c := noderig.Must[*configs](t)(openConfigs(filepath.Join(home, configsFolder)))
+	for i := range maxRecentConfigs + 2 {
+		noderig.Must[string](t)(c.put(configuration{Revision: i}))
+	}
+	if err := c.prune(); err != nil {
+		t.Fatal(err)
+	}
+	if got := len(noderig.Must[[]os.DirEntry](t)(os.ReadDir(c.dir))); got != maxRecentConfigs {
+		t.Errorf("got %d configurations, want %d", got, maxRecentConfigs)
+	}
+
+	u := new(Updater)
+	u.conf.Store(noderig.Config(home, "", "", ""))
+	stale := noderig.Must[string](t)(u.trialFolder())
+	noderig.Must[string](t)(u.trialFolder())
+	if exists(stale) {
+		t.Errorf("got %s, want it removed", stale)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -124,9 +125,9 @@ func (u *Updater) trialFolder() (string, error) {
 	c := u.Config()
 	scratch := cmp.Or(c.Backup.Scratch, c.Manager.Home)
 	prefix := fmt.Sprintf("roundtable-format-%d-%s@", os.Getuid(), c.Manager.ID)
-	stale, _ := filepath.Glob(filepath.Join(scratch, prefix+"*")) // if the pattern is invalid, they are left in place
-	for _, dir := range stale {
-		u.dropTrial(dir)
+	stale, _ := fs.Glob(os.DirFS(scratch), prefix+"*") // if the pattern is invalid, they are left in place
+	for _, name := range stale {
+		u.dropTrial(filepath.Join(scratch, name))
 	}
 	if err := os.MkdirAll(scratch, 0o755); err != nil {
 		return "", err
