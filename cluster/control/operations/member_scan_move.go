@@ -28,7 +28,6 @@ func (c *taskMember) moveFound(ctx context.Context, j *stepRun, found, unknown [
 	byName := map[string][]fsm.Backup{}
 	for _, b := range found {
 		name := s.Backups[b.ID].Repository
-		b.Pinned = expiring[b.ID] // this may be the last copy, and the operator may have come for it
 		byName[name] = append(byName[name], b)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -39,7 +38,7 @@ func (c *taskMember) moveFound(ctx context.Context, j *stepRun, found, unknown [
 		case s.Understood(fsm.PutBackup{From: name}) != nil:
 			summary += stay + ": to use them from here, run roundtable cluster-version finalize, and scan again"
 		default:
-			moved, err := c.moveFrom(ctx, j, s, name, byName[name])
+			moved, err := c.moveFrom(ctx, j, s, name, byName[name], expiring)
 			if err != nil {
 				return "", err
 			}
@@ -70,8 +69,11 @@ func (c *taskMember) expiringAfterScan(s *fsm.State, found, unknown []fsm.Backup
 	return expiring
 }
 
-// moveFrom moves the backups of one former repository, after the same checks as for unknown ones.
-func (c *taskMember) moveFrom(ctx context.Context, j *stepRun, s *fsm.State, name string, list []fsm.Backup) (string, error) {
+// moveFrom moves the backups of one former repository, after the same checks as for unknown ones. It pins those that
+// are expiring.
+func (c *taskMember) moveFrom(
+	ctx context.Context, j *stepRun, s *fsm.State, name string, list []fsm.Backup, expiring map[string]bool,
+) (string, error) {
 	refused, err := c.inspectFound(ctx, s, list, j.report)
 	if err != nil {
 		return "", err
@@ -79,6 +81,7 @@ func (c *taskMember) moveFrom(ctx context.Context, j *stepRun, s *fsm.State, nam
 	var moved, pinned int
 	var refusals string
 	for i, b := range list {
+		b.Pinned = expiring[b.ID] // this may be the last copy, and the operator may have come for it
 		why := refused[i]
 		if why == nil {
 			why = c.addToCatalogue(ctx, j, fsm.PutBackup{Backup: b, From: name})

@@ -93,6 +93,7 @@ func (v *fakeVault) Scan(ctx context.Context, t BackupTask, found func(context.C
 func (v *fakeVault) Prove(_ context.Context, list []fsm.Backup, _ says) ([]error, error) {
 	refused := make([]error, len(list))
 	for i, b := range list {
+		list[i].Pinned = false // the runner replaces the record with the manifest's, which has no pin
 		if v.unproved[b.ID] {
 			refused[i] = fmt.Errorf("%w: it is none", ErrUnproved)
 		}
