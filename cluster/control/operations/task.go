@@ -55,7 +55,11 @@ func planTask(in planInput) decision {
 	case p.task.Cancel && p.step.Name == fsm.StepReplace && fault != "":
 		return p.finish(fsm.Canceled, fault)
 	case p.task.Cancel && p.step.Name == fsm.StepCopy && p.step.Over():
-		return p.finish(fsm.Canceled, "while its node was stopped")
+		reason := "while its node was stopped"
+		if fault != "" && p.step.Parts[0].Fault != errCanceled.Error() { // the node may not be back
+			reason += "; " + fault
+		}
+		return p.finish(fsm.Canceled, reason)
 	case fault != "":
 		return p.finish(fsm.Failed, fault)
 	case next == "":

@@ -154,6 +154,7 @@ func TestPlanTask(t *testing.T) {
 		"the same, and it is canceled":        {backup(data, fsm.StepCopy, "c").sick("a").dead("b").outage().with(withTask(func(task *fsm.Task) { task.Cancel = true })), "wait: copy: c: starting"},
 		"at work, and somebody can produce":   {backup(data, fsm.StepCopy, "c").sick("a").outage(), "wait: copy: c: starting"},
 		"a snapshot, while production moves":  {backup(snap, fsm.StepValidate, "").with(withHandoffTo("c")), "turn chain snapshot of b for 2h0m0s"},
+		"canceled, and its node is not back":  {backup(data, fsm.StepCopy, "c").ended("c", "no health").with(withTask(func(task *fsm.Task) { task.Cancel = true })), "canceled: while its node was stopped; c: no health"},
 		"canceled in the middle":              {backup(data, fsm.StepCopy, "c").ended("c", "canceled by an operator").with(withTask(func(task *fsm.Task) { task.Cancel = true })), "canceled: while its node was stopped"},
 		"stored":                              {backup(data, fsm.StepStore, "c").ended("c", ""), "done: "},
 		"not stored":                          {backup(data, fsm.StepStore, "c").ended("c", "disk full"), "failed: c: disk full"},
