@@ -164,7 +164,18 @@ func (c *rollingMember) idle(ctx context.Context, s *fsm.State) (time.Duration, 
 	if ok && c.updater != nil && !slices.Contains(fork.Roll.Done, c.id) {
 		return c.standAside(ctx, s, fork)
 	}
+	c.inheritPause(s)
 	return 0, c.disarm(ctx, s)
+}
+
+// inheritPause takes responsibility for a pause that an earlier manager may have scheduled, since the node outlives it.
+func (c *rollingMember) inheritPause(s *fsm.State) {
+	o := lastUpgrade(s)
+	armed := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepArm })
+	if armed && o.ID != c.inherited && c.node.View().State == "running" {
+		c.inherited = o.ID
+		c.armedBy = o.ID
+	}
 }
 
 // errMissedBlock ends the part of a member whose node stays down, so that the others do not wait for it.

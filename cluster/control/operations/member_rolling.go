@@ -19,6 +19,7 @@ type rollingMember struct {
 	*stepRunner
 	armedBy    uint64   // the operation that scheduled a pause at a block; 0: none
 	armedAside armedRun // see standAside
+	inherited  uint64   // the last hard fork that inheritPause has seen
 
 	// The last operations for which this process has installed the version, and made up for a snapshot. Only the
 	// worker goroutine uses them.

@@ -462,6 +462,17 @@ func TestAStopAtABlockIsTakenBack(t *testing.T) {
 	})
 }
 
+// A node outlives its manager, and so does the order to stop at a block.
+func TestTheNextManagerTakesBackAStopAtABlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepArm, 600, "a", "b", "c")
+		w.op.Outcome = fsm.Canceled
+		a := runMember(t, w)
+		time.Sleep(time.Minute)
+		wantCalls(t, a, "disarm")
+	})
+}
+
 // TestPutHome: a changed version or configuration is reported.
 func TestPutHome(t *testing.T) {
 	for name, c := range map[string]struct {
