@@ -54,6 +54,9 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return dirtyCheckInterval, nil
 	}
 	s, _ = c.cluster.View()
+	if s.Members[c.id].Maintenance && c.node.View().State == "stopped" { // somebody may be working on its data
+		return dirtyCheckInterval, nil
+	}
 	peers := c.cluster.Peers()
 	logs := nodeLogs{History: peers[c.id].Report.Watch.History.History}
 	if chooser, ok := c.backups.(backupChooser); ok {

@@ -150,11 +150,21 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	s := m.awaitOverlayReports(ctx)
 	configs := map[string]string{}
 	var members []string
+	skipped := ""
 	peers := m.cluster.Peers()
 	for _, id := range s.MemberIDs() {
-		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !isReaderWithStoppedNode(peers[id]) {
-			configs[id], members = r.Offers, append(members, id)
+		switch r := s.Homes[id].Runs; {
+		case r.Offers == "" || r.Offers == r.Config || isReaderWithStoppedNode(peers[id]):
+		case downForMaintenance(s.Members[id], peers[id]):
+			skipped = id
+		default:
+			configs[id] = r.Offers
+			members = append(members, id)
 		}
+	}
+	if len(members) == 0 && skipped != "" {
+		return 0, control.Refuse(ErrRollout, skipped+" is in maintenance, and its node is not running",
+			"end its maintenance first: roundtable maintenance off "+skipped)
 	}
 	if len(members) == 0 {
 		for _, id := range s.MemberIDs() {

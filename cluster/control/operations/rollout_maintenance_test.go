@@ -70,3 +70,62 @@ func TestAWrongVersionIsCorrectedOnlyAfterTheMaintenance(t *testing.T) {
 		}
 	}
 }
+
+func TestARequestedRolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
+	s, peers := world()
+	offers := fsm.Home{Runs: fsm.Runs{Tag: "v1", Config: "old", Offers: "new"}}
+	s.Homes = map[string]fsm.Home{"b": offers}
+	b := s.Members["b"]
+	b.Maintenance = true
+	s.Members["b"] = b
+	peer := peers["b"]
+	peer.Report.Node = "stopped"
+	peers["b"] = peer
+	m := newMachine(t, newGroup(s, peers), "a", incA)
+
+	_, err := m.Rollout(t.Context(), 0, 0, "")
+	if want := "b is in maintenance"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Fatalf("got %v, want a refusal with %q", err, want)
+	}
+
+	m.group.Set(func(s *fsm.State) { s.Homes = map[string]fsm.Home{"b": offers, "c": offers} })
+	id, err := m.Rollout(t.Context(), 0, 0, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _ = m.group.View()
+	if o, _ := s.Operation(id); !slices.Equal(o.Roll.Members, []string{"c"}) {
+		t.Errorf("got a rollout to %v, want one to c", o.Roll.Members)
+	}
+}
+
+func TestANodeThatIsStoppedForMaintenanceIsNotRestoredAutomatically(t *testing.T) {
+	for maintenance, want := range map[bool]int{true: 0, false: 1} {
+		s, peers := world()
+		s.Cluster.ChainID = someStored.ChainID
+		s.Backups = map[string]fsm.Backup{
+			"done": {ID: "done", Copies: fsm.CopiesData, Repository: "main", State: fsm.BackupDone, Of: someStored},
+		}
+		b := s.Members["b"]
+		b.Maintenance = maintenance
+		s.Members["b"] = b
+		m := newMachine(t, newGroup(s, peers), "b", incB)
+		got := 0
+		m.group.Before = func(c fsm.Command) error {
+			if _, starts := c.(fsm.StartOperation); starts {
+				got++
+			}
+			return errLost
+		}
+		m.node.view.State = "stopped"
+		vault := newFakeVault()
+		vault.dirty = "database dirty flag set"
+		m.backups = vault
+
+		m.reconcile(t, &dirtyController{Coordinator: m.Coordinator})
+
+		if got != want {
+			t.Errorf("maintenance %t: got %d requests for a restore, want %d", maintenance, got, want)
+		}
+	}
+}
