@@ -52,8 +52,12 @@ func secretsToReplace(name, value string) []string {
 	if secrets.HoldsSecret(name) {
 		return parts
 	}
-	passwords := secrets.InURL(value, false)
-	notPublic := secrets.Sift(name+"="+value, parts)
+	isSuspect := slices.ContainsFunc(nameWord.FindAllString(name, -1), secrets.HoldsSecret) // as in PASSWORD_PROD
+	text := value
+	if !isSuspect && shortName.MatchString(value) { // a name such as BUCKET vouches for no other value
+		text = name + "=" + value
+	}
+	notPublic := secrets.Sift(text, parts)
 	slices.SortStableFunc(parts, func(a, b string) int { return len(a) - len(b) })
 	var found []string
 	for _, part := range parts {
@@ -61,15 +65,27 @@ func secretsToReplace(name, value string) []string {
 		for _, secret := range slices.Backward(found) {
 			rest = strings.ReplaceAll(rest, secret, "")
 		}
-		isPassword := slices.Contains(passwords, part) || strings.Contains(value, ":"+part+"@")
-		if isPassword || (slices.Contains(notPublic, part) && !isPlain(rest)) {
+		mayBeSecret := isSuspect || !isPlain(rest)
+		if isPassword(value, part) || (mayBeSecret && slices.Contains(notPublic, part)) {
 			found = append(found, part)
 		}
 	}
 	return found
 }
 
+// isPassword reports whether part stands where value has a password: in a URL, in a login, or after a secret's name.
+func isPassword(value, part string) bool {
+	before, after, found := strings.Cut(value, part)
+	isNamed := found && secrets.HoldsSecret(strings.TrimRight(before, ` =:"'`))
+	endsLogin := strings.HasSuffix(before, ":") && after == "" && loginPattern.MatchString(value)
+	inURL := slices.Contains(secrets.InURL(value, false), part) || strings.Contains(value, ":"+part+"@")
+	return isNamed || endsLogin || inURL
+}
+
 var (
+	nameWord = regexp.MustCompile(`[A-Za-z]+`)
+	// shortName matches a lowercase name that is shorter than a usual token.
+	shortName = regexp.MustCompile(`^[a-z\d_.-]{1,24}$`)
 	// plainWords matches lowercase words and numbers, joined as in a name, a path or an address.
 	plainWords = regexp.MustCompile(`^(([a-z]{0,20}\d{0,2}|\d{1,10})([-_./:@]|$))*$`)
 	// loginPattern matches user:password, but not host:port or remote:bucket/folder.

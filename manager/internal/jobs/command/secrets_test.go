@@ -138,6 +138,41 @@ func TestASimpleSecretIsNotStored(t *testing.T) {
 	}
 }
 
+func TestASecretThatResemblesANameIsNotStored(t *testing.T) {
+	token := "rt1_aaaaaaaa_" + strings.Repeat("b", 32)
+	for _, c := range []struct{ name, value, secret string }{
+		{"DB", "host=db password=swordfish99", "swordfish99"},
+		{"OPTIONS", "--password swordfish99", "swordfish99"},
+		{"LOGIN", "indexer:swordfish99", "swordfish99"},
+		{"PASSWORD_PROD", "correct-horse-battery", "correct-horse-battery"},
+		{"TOKEN2", "swordfish99", "swordfish99"},
+		{"API_KEY_NODE", "3f9a0c7e51b24d68", "3f9a0c7e51b24d68"},
+		{"PUSHOVER_USER", "uQiRzpo4DXghDmr9", "uQiRzpo4DXghDmr9"},
+		{"API_USER", token, token},
+	} {
+		names := newPlaceholders(map[string]string{c.name: c.value})
+		place := "db/" + c.secret
+		stored := names.replace(wire.WorkReport{Items: []wire.WorkItem{{Place: place}}}).Items[0]
+		if strings.Contains(stored.Place, c.secret) {
+			t.Errorf("%s=%s: got %s, want it without %s", c.name, c.value, stored.Place, c.secret)
+		}
+		if got := names.fill(wire.Work{Remove: &stored}).Remove.Place; got != place {
+			t.Errorf("%s=%s: got %s back, want %s", c.name, c.value, got, place)
+		}
+	}
+}
+
+func TestANameInAVariableIsStoredUnchanged(t *testing.T) {
+	for name, value := range map[string]string{
+		"TOKEN_CONTRACT": "eosio.token", "BUCKET": "wax2snapshots", "KEYSPACE": "wax_blocks",
+	} {
+		report := wire.WorkReport{Items: []wire.WorkItem{{Place: value}}}
+		if got := newPlaceholders(map[string]string{name: value}).replace(report).Items[0].Place; got != value {
+			t.Errorf("%s: got %s, want %s", name, got, value)
+		}
+	}
+}
+
 func TestAnItemKeepsItsHostAndGetsTheNewPassword(t *testing.T) {
 	const before = "sftp://wax:" + planted + "@old.invalid/snapshots"
 	stored := newPlaceholders(map[string]string{"DEST": before}).
