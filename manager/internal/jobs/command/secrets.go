@@ -73,8 +73,8 @@ func isPath(value string) bool {
 	if !filepath.IsAbs(path) {
 		return false
 	}
-	if ownMounts().ShareOf(path) != "" {
-		return true
+	if ownMounts().ShareOf(path) != "" { // a share may hang, so only the text can tell a path from a command line
+		return !strings.Contains(path, " -") && !strings.Contains(path, "=")
 	}
 	if match := simplePath.FindStringSubmatch(path); match != nil {
 		path = match[1]
