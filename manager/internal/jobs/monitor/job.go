@@ -80,7 +80,7 @@ func (j job) checkOverrun() {
 	for _, p := range j.Firing.Pieces {
 		if a := p.Attempt; a != nil && age(j.snapshot, a.Started) > timeout+maxOverrun {
 			j.add(wire.AlertJobStuck, "job %s has outlasted its timeout", j.Spec.ID).
-				Detail(" of %s on %s", meter.FormatDuration(timeout), a.On.Member).
+				Detail(" of %s on %s", meter.FormatDuration(timeout), a.On.Name()).
 				Since(a.Started).Severity(wire.Warning)
 			return
 		}

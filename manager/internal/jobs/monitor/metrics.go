@@ -98,8 +98,9 @@ func workersByAbility(state *fsm.State, now time.Time) map[string]int {
 			counts[j.Spec.Needs] = 0
 		}
 	}
-	for _, w := range state.Workers {
-		if now.Sub(time.UnixMilli(w.Seen)) < workerSeenWithin {
+	for name, w := range state.Workers {
+		_, _, busy := state.WorkOf(name) // its reports do not renew its record
+		if busy || now.Sub(time.UnixMilli(w.Seen)) < workerSeenWithin {
 			for _, ability := range slices.Compact(slices.Sorted(slices.Values(w.Can))) {
 				counts[ability]++
 			}

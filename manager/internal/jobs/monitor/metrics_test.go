@@ -67,6 +67,19 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+func TestAWorkerCountsDuringALongAttempt(t *testing.T) {
+	s, j := world()
+	j.Spec.Kind = fsm.JobWorker
+	j.Spec.Needs = "index"
+	runFor(j, 10*time.Minute)
+	j.Firing.Pieces[0].Attempt.On = fsm.Runner{Worker: "w1"}
+	s.State.Jobs["feed"] = *j
+	s.State.Workers = map[string]fsm.Worker{"w1": {Can: []string{"index"}, Seen: ago(10 * time.Minute)}}
+	if got := scrape(t, s)["workers index"]; got != 1 {
+		t.Errorf("got %v workers, want 1", got)
+	}
+}
+
 func TestMetricsReference(t *testing.T) {
 	metricstest.CheckReference(t, "manager/internal/jobs/monitor", "Jobs",
 		"The label `name` is the job's name, because Prometheus sets `job` itself.", metricSet)

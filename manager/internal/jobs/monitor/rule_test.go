@@ -13,6 +13,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/meter"
 )
 
 const (
@@ -127,6 +128,10 @@ var ruleCases = []struct {
 	{"an attempt that is being stopped", func(_ snapshot, j jobState) { runFor(j, 70*time.Second) }, ""},
 	{"an attempt that does not stop", func(_ snapshot, j jobState) { runFor(j, 2*time.Minute) },
 		"warning job_stuck: job feed has outlasted its timeout of "},
+	{"a worker's attempt that does not stop", func(_ snapshot, j jobState) {
+		runFor(j, 2*time.Minute)
+		j.Firing.Pieces[0].Attempt.On = fsm.Runner{Worker: "w1"}
+	}, "warning job_stuck: job feed has outlasted its timeout of " + meter.FormatDuration(time.Minute) + " on w1"},
 
 	{"no member for a minute", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(time.Minute) }, ""},
 	{"no member for long", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(6 * time.Minute) },
