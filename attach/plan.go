@@ -19,6 +19,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node"
 	"roundtable/node/running"
 	"roundtable/textfile"
@@ -402,7 +403,10 @@ func (p *Plan) writeFiles() error {
 		files[filepath.Join("node", "config", featuresDir, name)] = text
 	}
 	for name, text := range files {
-		if len(text) > 0 || slices.Contains(p.record.Found, name) {
+		current, err := textlimit.ReadFile(filepath.Join(home, name))
+		isUnchanged := err == nil && len(text) > 0 && bytes.Equal(current, text)
+		isUnrelated := len(text) == 0 && slices.Contains(p.record.Found, name)
+		if isUnchanged || isUnrelated {
 			continue
 		}
 		if err := retireFile(home, name); err != nil {

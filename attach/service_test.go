@@ -319,3 +319,24 @@ func TestOtherUsersFilesAreFoundInsideRootsFolder(t *testing.T) {
 		t.Error("got false for a folder that contains another user's folder, want true")
 	}
 }
+
+func TestARepeatedAttachKeepsTheKeysThatItReplaces(t *testing.T) {
+	m := newMachine(t, producerINI+"signature-provider = PUB_BLS_first=KEY:PVT_BLS_first\n")
+	m.options.Home = filepath.Join(m.dir, "home")
+	m.options.KeyFile = m.write("spare.key", m.concrete("OTHER\n"))
+	must(t, m.plan().writeFiles())
+
+	m.options.KeyFile = ""
+	m.configure(producerINI + "signature-provider = PUB_BLS_second=KEY:PVT_BLS_second\n")
+	must(t, m.plan().writeFiles(), m.plan().writeFiles()) // the second call replaces nothing
+	for name, want := range map[string]string{"keys": "OTHER", finalizerkey.File: "PVT_BLS_first"} {
+		kept, _ := filepath.Glob(filepath.Join(m.options.Home, "replaced", name+".*"))
+		if len(kept) != 1 {
+			t.Errorf("%s: got the copies %v, want one", name, kept)
+			continue
+		}
+		text, err := os.ReadFile(kept[0])
+		must(t, err)
+		m.contains(string(text), want)
+	}
+}
