@@ -120,3 +120,10 @@ func TestThePlanNamesPeersThatOnlyTheAPIKnows(t *testing.T) {
 	p.listAPIPeers(t.Context())
 	m.contains(strings.Join(p.Settings.dropped, "\n"), "peer old.example", "peer peer.example", "!my.peer", "!bp.example", "!peer ,")
 }
+
+func TestAKeyInTheStartCommandIsNotShown(t *testing.T) {
+	m := newMachine(t, producerINI)
+	m.options.StopCommand = "true"
+	m.options.StartCommand = m.concrete("DIR/bin/nodeos --signature-provider K1=KEY:SECRET &")
+	m.planHas("the way back: `DIR/bin/nodeos --signature-provider", "!SECRET")
+}

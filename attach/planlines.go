@@ -15,8 +15,8 @@ import (
 func (p *Plan) Lines() []string {
 	n := &p.Node
 	r := p.record
-	var all []string
-	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	var all []string // masked, because the operator's commands may contain a key
+	add := func(format string, args ...any) { addPlanLine(&all, format, args...) }
 	add("nodeos, pid %d, user %s, %s", n.PID, userName(n.UID), p.describeRole())
 	add("its data stays in %s", n.DataDir)
 	if n.Edited {
