@@ -17,7 +17,7 @@ func (m *move) createHome(ctx context.Context) error {
 	r.Relayed = p.Public != ""
 	r.PausedByArgument = startsPaused(nodeargs.Parse(p.Node.Args).Settings())
 	if len(r.OneStart) > 0 {
-		line, err := m.System.readStartLine(ctx, r)
+		line, err := m.System.readInnerStartLine(ctx, r)
 		if err != nil {
 			return err
 		}

@@ -40,7 +40,7 @@ func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 func (m *move) checkOneTimeOptions(ctx context.Context) error {
 	r := m.r
 	mayHaveOptions := len(r.OneStart) > 0 || r.Process.PID == 0 // earlier releases did not record what was used
-	line, err := m.System.readStartLine(ctx, r)
+	line, err := m.System.readInnerStartLine(ctx, r)
 	if err != nil && mayHaveOptions && !m.AllowOneStart {
 		return err
 	}

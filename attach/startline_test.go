@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -45,4 +46,16 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 			t.Errorf("%s, although allowed: %v", name, err)
 		}
 	}
+}
+
+func TestOneStartOptionsAreFoundInTheUnitThatACommandStarts(t *testing.T) {
+	m := newMachine(t, producerINI)
+	m.answers["systemctl --user show"] = "ExecStart={ argv[]=/usr/bin/nodeos --hard-replay-blockchain }\n"
+	r := &Record{
+		Owner: Owner{Start: "systemctl --user start nodeos"}, Manager: Manager{UID: os.Geteuid()},
+		OneStart: []string{"hard-replay-blockchain"}, Process: running.Process{PID: 7},
+	}
+	s := &Steps{System: m.system, Say: t.Logf}
+	err := s.newMove(r, "detach").checkOneTimeOptions(t.Context())
+	m.contains(fmt.Sprint(err), "would be started with --hard-replay-blockchain again")
 }
