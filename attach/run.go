@@ -135,8 +135,12 @@ func (m *move) awaitSwitch(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.plan == nil && !m.probeOldNode(ctx, new(uint32)) { // it is shutting down, and time is short
-		return ctx.Err()
+	if m.plan == nil {
+		var head uint32 // without a producer API, one probe shows only whether the chain API answers
+		isServing := m.probeOldNode(ctx, &head)
+		if !isServing && head == 0 { // it is shutting down, and time is short
+			return ctx.Err()
+		}
 	}
 	if m.oldSigns {
 		if err := m.awaitGap(ctx, m.round); err != nil {

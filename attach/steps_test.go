@@ -602,3 +602,26 @@ func runSeed(t *testing.T, seed uint64, counts map[string]int) {
 		}
 	})
 }
+
+// TestAResumedAttachLosesNoSlotWithoutAProducerAPI resumes a run that was killed before its stop command.
+func TestAResumedAttachLosesNoSlotWithoutAProducerAPI(t *testing.T) {
+	for phase := time.Duration(0); phase < 18*time.Second; phase += 3 * time.Second {
+		model(t, setup{Fewer: 2}, phase, func(w *world) {
+			var r *Record
+			w.do(func() {
+				r = w.plan().record
+				w.invited = true
+			})
+			r.ProducerAPI = Endpoint{}
+			must(w.t, r.makeHome(), r.write(Stopping), os.WriteFile(filepath.Join(w.home, "config.toml"), nil, 0o600))
+			w.expect(w.attach(fault{}), true, "the cluster produces")
+			w.do(func() {
+				for i, b := range w.blocks[4:] { // after the old node's first start
+					if b.slot != w.blocks[i+3].slot+1 {
+						w.violate("the slot before %s was missed", slotTime(b.slot))
+					}
+				}
+			})
+		})
+	}
+}
