@@ -81,7 +81,7 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	finish()
 	redact.Refresh() // the hook may have renewed a credential
 	for i, line := range lines {
-		lines[i] = redact.Trace(redact.Output(line))
+		lines[i] = redact.Output(line)
 	}
 	code, signal := c.Exit()
 	if code == 0 {

@@ -114,3 +114,15 @@ func TestVolumeExamples(t *testing.T) {
 		}
 	}
 }
+
+func TestAVolumeDriversShellTraceShowsNoValues(t *testing.T) {
+	v := Volume{Path: filepath.Join(t.TempDir(), "driver")}
+	script := "#!/bin/sh\nset -x\nARRAY=correct-horse\nfalse --login \"$ARRAY\"\n"
+	if err := os.WriteFile(v.Path, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	_, err := v.Take(t.Context(), "b1", t.TempDir())
+	if err == nil || strings.Contains(err.Error(), "correct-horse") || !strings.Contains(err.Error(), "+ false") {
+		t.Errorf("got %v, want the traced commands without their values", err)
+	}
+}

@@ -151,7 +151,7 @@ func lowerPriority(pgid int) {
 
 // lastLines appends a masked, truncated line and keeps only the most recent ones.
 func lastLines(lines []string, b []byte) []string {
-	text := redact.Output(string(trimEnd(b)))
+	text := redact.Trace(redact.Output(string(trimEnd(b))))
 	lines = append(lines, text[:min(len(text), maxHookLineSize)])
 	if len(lines) > maxHookLines {
 		lines = append(lines[:0], lines[1:]...)
