@@ -75,6 +75,13 @@ func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
 		if exit == nil || exit.Cause != CausePortInUse || i == maxPortAttempts || ctx.Err() != nil {
 			return info, exit, err
 		}
+		if cfg.Snapshot == "" {
+			continue
+		}
+		// nodeos has loaded the snapshot before it tried to listen, and would refuse to load it again (fact 20).
+		if err := os.RemoveAll(DefaultLayout(filepath.Join(cfg.Dir, "data")).State); err != nil {
+			return Info{}, exit, fmt.Errorf("node: trial: %w", err)
+		}
 	}
 }
 

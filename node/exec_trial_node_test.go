@@ -303,3 +303,30 @@ func TestATrialDropsAPeerKeyWithItsRestriction(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// nodeos loads the snapshot before it listens, and refuses a snapshot if it has a state (fact 20).
+func TestATrialLoadsItsSnapshotAgainAfterLosingItsPort(t *testing.T) {
+	dir := t.TempDir()
+	script := `#!/bin/sh
+cd "$TRIAL" || exit 9
+if [ -e data/state/shared_memory.bin ]; then
+	echo "Snapshot can only be used to initialize an empty database" >&2
+	exit 254
+fi
+if [ ! -e tried ]; then
+	mkdir -p data/state && echo state > data/state/shared_memory.bin && touch tried
+	echo "bind: Address already in use" >&2
+	exit 254
+fi
+echo "the snapshot is loaded again" >&2
+exit 7
+`
+	program := Program{Path: filepath.Join(dir, "nodeos"), Env: append(os.Environ(), "TRIAL="+dir)}
+	if err := os.WriteFile(program.Path, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	_, err := Trial(t.Context(), TrialConfig{Program: program, Dir: dir, Snapshot: "/s.bin"})
+	if want := "the snapshot is loaded again"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
