@@ -220,6 +220,9 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 		s.exits = nil
 		s.rebuilds = 0
 		seq = s.placeOrder(func(o *order) {
+			if len(args) > 0 { // a process that Run is just starting, or has yet to stop, does not have them
+				o.restart++
+			}
 			o.up = true
 			o.args = args
 		})

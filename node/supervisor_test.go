@@ -661,3 +661,24 @@ func TestStaleProductionIsEnabledOnce(t *testing.T) {
 		}
 	}
 }
+
+// Arguments that this start ignored would be used after the next crash instead.
+func TestAStartThatOvertakesAStopUsesItsArguments(t *testing.T) {
+	ordered := make(chan struct{})
+	r := newRig(t, "ok", func(c *Config) {
+		c.Prepare = func(context.Context, Program) error {
+			<-ordered
+			return nil
+		}
+	})
+	r.until("starting", isState(StateStarting))
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = r.Stop(ended) // both orders stay in effect
+	_ = r.Start(ended, replayFlag)
+	close(ordered)
+	r.until("running", isState(StateRunning))
+	if starts := r.starts(); !strings.Contains(starts[len(starts)-1], replayFlag) {
+		t.Errorf("got the starts %q, want the last one with %s", starts, replayFlag)
+	}
+}
