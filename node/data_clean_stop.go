@@ -53,7 +53,10 @@ func (s *Supervisor) StoppedCleanly() error {
 // syncStoppedData makes a clean stop survive a power loss. nodeos syncs only its state, which it cannot load without the
 // other files that it wrote last (fact 18).
 func (s *Supervisor) syncStoppedData() {
-	dirs, _ := nodedirs.Load(s.cfg.ConfigDir, s.cfg.DataDir, s.program.Args) // as in LayoutOf
+	s.mu.Lock()
+	args := s.lastArgs
+	s.mu.Unlock()
+	dirs, _ := nodedirs.Load(s.cfg.ConfigDir, s.cfg.DataDir, args) // as in LayoutOf
 	l := layoutOf(dirs)
 	_, blocksErr := l.SyncBlocks(0)
 	paths := []string{l.chainHead(), l.forkDB(), filepath.Dir(l.forkDB()), l.State}

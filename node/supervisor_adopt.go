@@ -63,21 +63,20 @@ func (s *Supervisor) pauseKept(ctx context.Context) {
 
 // tryAdopt passes a running node to Config.Adopt, or returns why it must be stopped.
 func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error {
+	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
+	argsStart := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
+	s.setLastArgs(n.Args[argsStart:])
 	switch {
 	case n.Stopping:
 		return errors.New("it is already stopping")
 	case !o.up:
 		return errors.New("it must stay stopped until its data is replaced")
 	}
-	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
-	argsStart := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
 	if err := s.selectProgram(ctx); err != nil {
 		s.log.Warn("the running node cannot be restarted at the moment", logkey.Err, err)
 		s.program = Program{Path: n.Path, Args: n.Args[argsStart:], Env: n.Env}
 	}
-	s.mu.Lock()
-	s.lastArgs = n.Args[argsStart:]
-	s.mu.Unlock()
+	s.setLastArgs(n.Args[argsStart:]) // selectProgram has set those of the next start
 	if s.cfg.Adopt != nil {
 		s.cfg.Adopt(ctx, Kept{
 			Program: s.program, Moved: !slices.Equal(n.Args[1:argsStart], managed),

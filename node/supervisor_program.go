@@ -40,9 +40,7 @@ func (s *Supervisor) selectProgram(ctx context.Context) error {
 		return fmt.Errorf("program: %w", err)
 	}
 	s.program = p
-	s.mu.Lock()
-	s.lastArgs = p.Args
-	s.mu.Unlock()
+	s.setLastArgs(p.Args)
 	s.set(func(st *Status) {
 		st.Tag = p.Tag
 		st.Path = p.Path
@@ -51,6 +49,12 @@ func (s *Supervisor) selectProgram(ctx context.Context) error {
 		return fmt.Errorf("program %s: no path", p.Tag)
 	}
 	return CheckArgs(p.Args)
+}
+
+func (s *Supervisor) setLastArgs(args []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastArgs = args
 }
 
 // Replaced returns the path of the running node's program if that file has been replaced, as by a package upgrade, and
