@@ -262,3 +262,12 @@ func TestOneRenewsAtATime(t *testing.T) {
 		t.Errorf("without the CA: %v", err)
 	}
 }
+
+func TestWithdrawingAHostEndsTheProblemOfItsFailedRenewal(t *testing.T) {
+	f := InHome(t.TempDir())
+	issue(t, f, must(NewCA("t", time.Now()))(t), "m2", MemberLife)
+	k := startManager(t, Config{Files: f, Member: "m2", Renew: true, Hosts: []string{"lb.example"}})
+	poll.True(t, patience, "a failed renewal", func() bool { return k.Status().Problem != "" })
+	k.SetHosts(nil)
+	poll.True(t, patience, "no problem", func() bool { return k.Status().Problem == "" })
+}

@@ -20,7 +20,10 @@ const (
 func (k *CertManager) Run(ctx context.Context) error {
 	// The first notification arrives immediately, because the files may have changed since Open.
 	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key)
-	r := k.scheduleRenewal(renewal{})
+	var r renewal // due at once, so that followClock schedules it
+	if k.Status().Problem != "" {
+		r.failures = 1 // followClock clears the problem that Open found, if it has ended
+	}
 	next := time.NewTimer(0)
 	defer next.Stop()
 	var retry <-chan time.Time // set while the files are unusable
@@ -32,7 +35,7 @@ func (k *CertManager) Run(ctx context.Context) error {
 			r = k.renewIfDue(ctx, k.followClock(r))
 			continue
 		case <-k.hostsChanged:
-			r = k.scheduleRenewal(renewal{})
+			r = renewal{failures: min(r.failures, 1)} // the failed renewal may have been for a host that is now gone
 			continue
 		case <-retry:
 		case _, open := <-changes:

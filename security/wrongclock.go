@@ -30,7 +30,7 @@ func (k *CertManager) followClock(r renewal) renewal {
 		return fresh
 	}
 	now := k.cfg.Now()
-	if now.Before(fresh.at) { // only a wrong clock made the failed renewal due
+	if now.Before(fresh.at) { // only a wrong clock or a former host made the failed renewal due
 		k.clearProblem()
 		return fresh
 	}

@@ -119,3 +119,17 @@ func TestAClockThatIsCorrectedWhileRunningLeavesNoProblem(t *testing.T) {
 		})
 	}
 }
+
+func TestAClockThatIsCorrectedBeforeRunLeavesNoProblem(t *testing.T) {
+	t.Parallel()
+	offset := -24 * time.Hour
+	now := func() time.Time { return time.Now().Add(offset) }
+	f := founder(t, must(NewCA("t", time.Now().Add(-year)))(t), "m1", MemberLife)
+	k := must(Open(Config{Files: f, Member: "m1", Renew: true, Now: now}))(t)
+	if got := k.Status().Problem; !strings.Contains(got, notValidYet) {
+		t.Fatalf("got the problem %q, want %q", got, notValidYet)
+	}
+	offset = 0
+	run(t, k)
+	poll.True(t, patience, "no problem", func() bool { return k.Status().Problem == "" })
+}
