@@ -22,15 +22,20 @@ type termChange struct {
 	n  uint64 // new terms since the previous observation
 }
 
-// observe records the current term. The first term observed is not counted, since its start is unknown.
+// observe records the current term. The first term observed is not counted, since its start is unknown. After a
+// quiet minute, a jump counts as one election: a member that was stopped or cut off cannot date the terms it missed.
 func (t *terms) observe(term uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.changes = slices.DeleteFunc(t.changes, func(u termChange) bool { return now.Sub(u.at) > electionWindow })
 	if term > t.newest && t.newest > 0 {
-		t.changes = append(t.changes, termChange{now, term - t.newest})
+		n := term - t.newest
+		if len(t.changes) == 0 {
+			n = 1
+		}
+		t.changes = append(t.changes, termChange{now, n})
 	}
 	t.newest = max(t.newest, term)
-	t.changes = slices.DeleteFunc(t.changes, func(u termChange) bool { return now.Sub(u.at) > electionWindow })
 }
 
 // recent returns the number of elections within the last minute.

@@ -22,3 +22,16 @@ func TestElectionsOfTheLastMinute(t *testing.T) {
 		}
 	}
 }
+
+// A member that was stopped or cut off learns at once of all terms that it missed, however old they are.
+func TestMissedTermsCountAsOneElection(t *testing.T) {
+	var terms terms
+	begin := time.Unix(1000, 0)
+	terms.observe(7, begin)
+	for i, term := range []uint64{40, 90} {
+		terms.observe(term, begin.Add(time.Second+time.Duration(i)*time.Hour))
+		if got := terms.recent(); got != 1 {
+			t.Errorf("term %d: got %d elections, want 1", term, got)
+		}
+	}
+}
