@@ -63,3 +63,13 @@ func TestWhyAManagerIsNotReached(t *testing.T) {
 		t.Error("it was reached")
 	}
 }
+
+func TestAFounderRecognizesAJoinAddressInAnySpelling(t *testing.T) {
+	g := &gossip{
+		cfg:  Config{Join: []string{"[2001:DB8:0::2]:9060", "[2001:db8::2]:9061", "[2001:db8::3]:9060"}},
+		live: map[string]memberlist.Node{"m2": {Name: "m2", Addr: net.ParseIP("2001:db8::2"), Port: 9060}},
+	}
+	if got, want := g.silentJoinAddresses(t.Context()), g.cfg.Join[1:]; !slices.Equal(got, want) {
+		t.Errorf("got the silent addresses %q, want %q", got, want)
+	}
+}

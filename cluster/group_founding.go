@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/clock"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/logkey"
 )
 
@@ -252,26 +253,11 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 // silentJoinAddresses lists the join addresses without a live manager.
 func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
 	var list []string
-	known := g.liveAddresses()
+	known := slices.Collect(maps.Keys(g.liveAddresses()))
 	for _, a := range g.cfg.Join {
-		if !known[a] && !slices.ContainsFunc(resolveHostPort(ctx, a), func(n string) bool { return known[n] }) {
+		if !netaddr.Contains(known, a) && !netaddr.Lookup(ctx, a).Contains(known, a) {
 			list = append(list, a)
 		}
 	}
 	return list
-}
-
-// resolveHostPort returns the IP forms of a host name and port. On error there are none, and only the name is compared.
-func resolveHostPort(ctx context.Context, address string) []string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || net.ParseIP(host) != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
-	defer cancel()
-	ips, _ := net.DefaultResolver.LookupHost(ctx, host)
-	for i := range ips {
-		ips[i] = net.JoinHostPort(ips[i], port)
-	}
-	return ips
 }
