@@ -68,3 +68,13 @@ func TestLostSnapshotsAreExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSizeOfALinkedRaftFolder(t *testing.T) {
+	dir := t.TempDir()
+	link := filepath.Join(t.TempDir(), "raft")
+	check(t, os.WriteFile(filepath.Join(dir, raftFile), make([]byte, 5000), 0o600))
+	check(t, os.Symlink(dir, link))
+	if got := folderSize(link); got != 5000 {
+		t.Errorf("got %d bytes, want 5000", got)
+	}
+}
