@@ -122,7 +122,8 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 		// A member that is refilling its log would count toward the quorum without voting, so no new leader could be
 		// elected if the current leader failed.
 		caughtUp := n.Applied+maxPromotionLag >= in.applied && !n.Filling
-		if elapsed >= promotionDelay && in.live(id) && n.Group == in.group && caughtUp {
+		verified := n.Raft != "" // see verifyAddresses
+		if elapsed >= promotionDelay && in.live(id) && n.Group == in.group && caughtUp && verified {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
 	case !n.Alive && (elapsed >= in.deadAfter || (n.Left && elapsed >= in.leftAfter)):

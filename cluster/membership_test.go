@@ -260,3 +260,17 @@ func TestRemovedMembers(t *testing.T) {
 		t.Fatalf("removed: %v", got)
 	}
 }
+
+func TestANonvoterThatDidNotProveItsIdentityGetsNoVote(t *testing.T) {
+	now := time.Unix(1000, 0)
+	for address, want := range map[string]changeKind{"m2:1": promote, "": ""} { // verifyAddresses clears the address
+		got, _ := planMembership(membershipInput{
+			self: "m1", address: "m1:1", group: "g", now: now,
+			servers: []raft.Server{{ID: "m1", Address: "m1:1"}, {ID: "m2", Address: "m2:1", Suffrage: raft.Nonvoter}},
+			nodes:   map[string]Node{"m2": {Raft: address, Group: "g", Alive: true, Seen: now}},
+		})
+		if got.kind != want {
+			t.Errorf("address %q: got the change %q, want %q", address, got.kind, want)
+		}
+	}
+}
