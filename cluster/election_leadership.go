@@ -256,6 +256,9 @@ func (c *Cluster) barrier(ctx context.Context) error {
 		f = c.raft.Barrier(0)
 		return f
 	})
+	if isTurnedAway(err) {
+		return notAppended(err)
+	}
 	if err != nil {
 		return err
 	}

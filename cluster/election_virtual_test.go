@@ -535,3 +535,25 @@ func TestVirtualStallOfAllDisks(t *testing.T) {
 		return w.undisturbed()
 	})
 }
+
+func TestVirtualBarrierOutlastsATransfer(t *testing.T) {
+	virtual(t, 1, func(w *world) error {
+		for delay := range 12 {
+			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			results := make(chan error, len(w.members))
+			for _, c := range w.members {
+				time.AfterFunc(time.Duration(delay)*time.Millisecond, func() { results <- c.Barrier(ctx) })
+			}
+			err := w.members[w.leader()].TransferLeadership(ctx, "")
+			for range w.members {
+				err = errors.Join(err, <-results)
+			}
+			cancel()
+			if err != nil {
+				return fmt.Errorf("%d ms into a transfer: got %w, want no error", delay, err)
+			}
+			time.Sleep(time.Second)
+		}
+		return nil
+	})
+}

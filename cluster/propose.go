@@ -137,6 +137,12 @@ func appendAsked(list []string, s string) []string {
 // notAppended marks an error as having added nothing to the log.
 func notAppended(err error) error { return &outcomeError{errNotAppended, err} }
 
+// isTurnedAway reports whether raft refused a request without acting on it, so that it can be sent to the next leader.
+func isTurnedAway(err error) bool {
+	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||
+		errors.Is(err, raft.ErrLeadershipTransferInProgress)
+}
+
 // unknownOutcome wraps an error to say that the command may have taken effect.
 func unknownOutcome(err error) error { return &outcomeError{ErrUnknownOutcome, err} }
 
@@ -187,7 +193,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 	})
 	switch {
 	case err == nil:
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+	case isTurnedAway(err):
 		return 0, notAppended(err)
 	default: // leadership lost, shutdown or ctx done; the entry may be in the log
 		return 0, unknownOutcome(err)
