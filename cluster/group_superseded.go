@@ -30,6 +30,7 @@ const (
 type claimState struct {
 	checkedAt, warnedAt, alarmedAt time.Time
 	confirmedSince                 time.Time // start of the current streak of confirmations; zero: none
+	connections                    uint64    // the member's streams in our group before that streak
 }
 
 // stopIfSuperseded terminates this process when a recovery has replaced our group. Otherwise a majority that was
@@ -82,10 +83,13 @@ func (c *Cluster) checkClaim(cl claim, state *claimState) bool {
 		return true
 	}
 	if err == nil {
-		if state.confirmedSince.IsZero() {
+		connections := c.streams.connections(cl.id)
+		hasReturned := connections != state.connections
+		if state.confirmedSince.IsZero() || hasReturned {
 			state.confirmedSince = now
+			state.connections = connections
 		}
-		if !c.streams.hasConnected(cl.id) || now.Sub(state.confirmedSince) >= claimConfirmPeriod {
+		if connections == 0 || now.Sub(state.confirmedSince) >= claimConfirmPeriod {
 			err := fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s",
 				ErrSuperseded, group, cl.id, ours)
 			c.fatal(hint.Withf(err, "stop this manager, empty its raft folder %s, and start it again to rejoin", c.cfg.Dir))
