@@ -263,7 +263,7 @@ func newSteps(con *console, home string) (steps *attach.Steps, done func(), err 
 	logf := func(format string, args ...any) {
 		mu.Lock()
 		defer mu.Unlock()
-		con.err.Line("%s", fmt.Sprintf(format, args...))
+		con.err.Line("%s", exit.Scrub(fmt.Sprintf(format, args...))) // it may quote the operator's commands
 	}
 	r := new(runner)
 	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{cl: cl, home: home}, Now: con.now, Say: logf}

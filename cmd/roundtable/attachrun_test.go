@@ -7,11 +7,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
 	"roundtable/api/wire"
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/term"
 )
 
 // TestRunnerKillsBackgroundJobs: a stop script's background job must be killed before the manager starts its nodeos.
@@ -84,5 +86,18 @@ func TestOthersYielded(t *testing.T) {
 		if got := allYielded(t.Context(), nil, c.urls); got != c.want {
 			t.Errorf("case %d: %t", i, got)
 		}
+	}
+}
+
+func TestProgressMessagesHideAKeyInACommand(t *testing.T) {
+	const key = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
+	var out strings.Builder
+	steps, done, err := newSteps(&console{err: &term.Printer{Writer: &out}}, t.TempDir())
+	must(t, err)
+	_, err = steps.System.Run(t.Context(), "/bin/sh", "-c", "false --signature-provider PUBLIC=KEY:"+key)
+	steps.Say("rolling back: %v", err)
+	done()
+	if got := out.String(); strings.Contains(got, key) || !strings.Contains(got, "--signature-provider") {
+		t.Errorf("got %q, want the command without its key", got)
 	}
 }
