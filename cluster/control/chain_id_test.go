@@ -101,3 +101,41 @@ func TestOperatorChangesTheChain(t *testing.T) {
 		t.Errorf("granted %+v: %s", g, why)
 	}
 }
+
+// waysOffTheChain change the report of a node whose head is recent, but not on the cluster's chain.
+var waysOffTheChain = map[string]func(*health.Peer){
+	"another chain": func(p *health.Peer) { p.Report.Chain = secondChain[:chainDigits] },
+	"a fork":        func(p *health.Peer) { p.Report.Forked = true },
+}
+
+func TestScheduleOfAnotherChainIsNotRecorded(t *testing.T) {
+	for id, want := range map[string]string{firstChain: "x,y", secondChain: "bp"} {
+		c := newScene(t)
+		leaseReleased(c)
+		c.node.view.ChainID = id
+		c.node.view.Schedule = []string{"x", "y"}
+		c.node.view.ScheduleVer = 7
+		c.reconcile(t, &roundController{Manager: c.Manager})
+		if got := strings.Join(c.group.State.Round.Schedule, ","); got != want {
+			t.Errorf("a leader on chain %.4s: got the schedule %s, want %s", id, got, want)
+		}
+	}
+}
+
+func TestNodeOffTheChainDoesNotVerifyAHandoff(t *testing.T) {
+	for name, leave := range waysOffTheChain {
+		c := newScene(t)
+		reports("a", func(r *health.Report) { r.Signed = blockOf(101) })(c)
+		headOf("b", 99)(c)
+		headOf("c", 102)(c)
+		c.peer("c", leave)
+		c.group.Before = func(got fsm.Command) error {
+			t.Errorf("%s: got %+v, want no entry", name, got)
+			return errLost
+		}
+		o := fsm.Operation{ID: 5, Handoff: &fsm.Handoff{To: "a"}, Steps: []fsm.Step{{Name: fsm.StepVerify}}}
+		if _, err := (&handoffLeader{c.Manager}).verify(t.Context(), c.s, o, c.slot); err != nil {
+			t.Errorf("%s: got %v, want no error", name, err)
+		}
+	}
+}

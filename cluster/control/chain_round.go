@@ -10,6 +10,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/feature/serving"
 )
 
 // roundController commits the schedule and our producers' status whenever they change. It is active on the holder, or
@@ -57,6 +58,9 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return requeueAfter, nil
 	}
 	node := c.node.View()
+	if !serving.OnChain(s.Cluster.ChainID, node.ChainID) {
+		return requeueAfter, nil
+	}
 	c.seenBlocks.recordSchedule(node)
 	w, counted := planWindow(s, now, c.seenBlocks.owner, c.node.Signed)
 	if gap, ok := planGap(s, now, w.First, c.seenBlocks.owner, c.node.Signed); ok {

@@ -84,9 +84,9 @@ func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([
 	whyNone := errNoSuccessor
 	for _, c := range Rank(s, peers, m.now(), false) {
 		p := peers[c.ID]
-		staying := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
+		staying := !p.Report.Leaving && !p.Report.Finality.Stopping
 		switch {
-		case c.ID == from || !staying || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < head:
+		case c.ID == from || !staying || !runsOurChain(s, p) || p.Report.Head.Slot+maxHeadAgeSlots < head:
 		case !p.Report.Finality.MayTakeVote():
 			whyNone = fmt.Errorf("member %s %w", c.ID, errUnsafeSuccessor)
 		default:
@@ -205,8 +205,10 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 
 func (c *finalizerController) trackActiveKey(s *fsm.State, n NodeView) {
 	active := n.Votes.Key
-	_, member := s.Members[c.owner]
-	if owner := ownerOf(s, active); owner != "" || active != c.key || member {
+	m, member := s.Members[c.owner]
+	// A restarted manager records no keys until it has started its node.
+	keysUnknown := len(m.Finalizers) == 0 && c.cluster.Peers()[c.owner].Report.Node != "running"
+	if owner := ownerOf(s, active); owner != "" || active != c.key || (member && !keysUnknown) {
 		c.key = active
 		c.owner = owner
 	}

@@ -314,3 +314,27 @@ func TestSetupIsCheckedBeforeItIsNeeded(t *testing.T) {
 	want(health.CheckUnknown, errNotFollowing.Error())
 	e.wantSent()
 }
+
+func TestKeyOfANodeOffTheChainIsNotActivated(t *testing.T) {
+	for name, leave := range waysOffTheChain {
+		t.Run(name, func(t *testing.T) {
+			e := newElectorate(t)
+			e.contract.registered = []string{"key-b", "key-c"}
+			e.peer("c", leave)
+			e.kill("b")
+			e.run(15 * time.Second)
+			e.wantSent()
+		})
+	}
+}
+
+// A manager that has just started records no keys until it has started its node.
+func TestKeyIsReplacedInTimeIfOnlyItsManagerReturns(t *testing.T) {
+	e := newElectorate(t)
+	e.run(time.Second)
+	e.mute = []string{"key-b"}
+	e.peer("b", func(p *health.Peer) { p.Report.Node = "stopped" })
+	e.setKeys("b")
+	e.run(15 * time.Second)
+	e.wantSent("key-a")
+}

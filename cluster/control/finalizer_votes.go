@@ -123,7 +123,7 @@ func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key st
 	lib := uint32(0)
 	for id := range s.Members {
 		p := peers[id]
-		if !p.Alive || p.Report.Node != "running" || p.Report.Head.Slot+maxHeadAgeSlots < BestHead(s, peers) {
+		if !runsOurChain(s, p) || p.Report.Head.Slot+maxHeadAgeSlots < BestHead(s, peers) {
 			continue
 		}
 		if p.Report.Finality.Stands == 0 {

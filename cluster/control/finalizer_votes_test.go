@@ -62,3 +62,16 @@ func TestFinalityIsReported(t *testing.T) {
 		t.Errorf("%q", text)
 	}
 }
+
+func TestNodeOffTheChainDoesNotHideStalledFinality(t *testing.T) {
+	for name, leave := range waysOffTheChain {
+		s, peers := world()
+		for _, id := range []string{"a", "b"} {
+			changePeer(peers, id, func(p *health.Peer) { p.Report.Finality.Stands = 40 })
+		}
+		changePeer(peers, "c", leave)
+		if text, _ := planFinalityAlarm(s, peers); text == "" {
+			t.Errorf("%s: got no alarm, want one", name)
+		}
+	}
+}

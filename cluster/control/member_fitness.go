@@ -142,14 +142,17 @@ func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
 func BestHead(s *fsm.State, peers map[string]health.Peer) chain.Slot {
 	var best chain.Slot
 	for id := range s.Members {
-		if !serving.OnChain(s.Cluster.ChainID, peers[id].Report.Chain) {
-			continue
-		}
-		if p := peers[id]; p.Alive && p.Report.Node == "running" && !p.Report.Forked {
+		if p := peers[id]; runsOurChain(s, p) {
 			best = max(best, p.Report.Head.Slot)
 		}
 	}
 	return best
+}
+
+// runsOurChain reports whether a live member's node is running, and is not known to be on another chain or a fork.
+func runsOurChain(s *fsm.State, p health.Peer) bool {
+	r := p.Report
+	return p.Alive && r.Node == "running" && !r.Forked && serving.OnChain(s.Cluster.ChainID, r.Chain)
 }
 
 // OthersHead returns the newest head among the other live members.
