@@ -362,5 +362,5 @@ const reportPropagationDelay = 400 * time.Millisecond
 // might see it as the only fit member and grant it the lease again.
 func (m *Manager) releaseOnStop(ctx context.Context, l fsm.Lease, reason string) error {
 	Sleep(ctx, reportPropagationDelay)
-	return m.Release(ctx, l, reason)
+	return m.Release(context.WithoutCancel(ctx), l, reason) // the release has its own time limit
 }
