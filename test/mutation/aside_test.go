@@ -18,7 +18,7 @@ const (
 var _ = register(
 	mutant{
 		name: "aside: unknown files are expendable", guard: onlyCopy, file: asideFile,
-		edits: []string{"!historyFile.MatchString(name):\n\t\treturn false, false", "!historyFile.MatchString(name):\n\t\treturn true, false"},
+		edits: []string{"!historyFile.MatchString(name)):\n\t\treturn false, false", "!historyFile.MatchString(name)):\n\t\treturn true, false"},
 		pkg:   backupPkg, by: []string{"TestStateHistoryOutlivesARestore"},
 		world: "traces and an operator's files go a day after a restore",
 	},
@@ -30,7 +30,7 @@ var _ = register(
 	},
 	mutant{
 		name: "aside: whatever is in the way of a start is reproducible", guard: onlyCopy, file: asideFile,
-		edits: []string{"return s.Up || slices", "return true || slices"},
+		edits: []string{"return s.Up || (slices", "return true || (slices"},
 		pkg:   backupPkg, by: []string{"TestCopiedDataOutlivesAFailingBootstrap"},
 		world: "the next attempt of a bootstrap deletes the blocks that an operator copied in",
 	},

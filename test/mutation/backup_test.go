@@ -76,7 +76,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "start: a backup beside a sweep", guard: keptStays, file: "fsm/task.go",
-		edits: []string{"(o.writesRepository() && other.writesRepository() ||", "(false ||"},
+		edits: []string{"bothWrite := o.writesRepository() && other.writesRepository()", "bothWrite := false"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a sweep removes the packs of a backup whose manifest is not written yet",
 	},
@@ -142,7 +142,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "turn: the holder is backed up", guard: neverHolder, file: "fsm/task_turn.go",
-		edits: []string{"case needsNode && holds &&", "case false &&"},
+		edits: []string{"case needsNode && holds &&", "case false && needsNode && holds &&"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a failover comes while a backup is prepared: the new holder is told to stop its node (it looks again before it does)",
 	},
@@ -208,7 +208,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "fire: again, though it was done", guard: firesOnce, file: "fsm/plan.go",
-		edits: []string{"case c.Again && (p.Try >= s.PlanRetries(p) || last.Outcome != Failed && last.Outcome != Expired):", "case c.Again && p.Try >= s.PlanRetries(p):"},
+		edits: []string{"case c.Again && (p.Try >= s.PlanRetries(p) || (last.Outcome != Failed && last.Outcome != Expired)):", "case c.Again && p.Try >= s.PlanRetries(p):"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a leader that has not heard of the end makes a second backup",
 	},

@@ -87,7 +87,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: takes the holder's word for the silence", guard: holderElects, file: "cluster/election_plan.go",
-		edits: []string{"(e.leaderSilent || m.HungAt > 0 &&", "(m.HungAt == 0 ||"},
+		edits: []string{"(e.leaderSilent || (m.HungAt > 0 &&", "(m.HungAt == 0 || ("},
 		pkg:   "cluster", by: []string{"TestJudge", "TestVirtualHolderSparesTheLeader"},
 		world: "a holder that was frozen deposes a healthy leader",
 	},
@@ -117,7 +117,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: an idle disk counts as working", guard: holderElects, file: "cluster/election_plan.go",
-		edits: []string{" || m.HungAt > 0 && !e.diskWorks", ""},
+		edits: []string{" || (m.HungAt > 0 && !e.diskWorks)", ""},
 		pkg:   "cluster", by: []string{"TestJudge"},
 		world: "a stall of all disks ends with an election, which costs one more slot",
 	},

@@ -53,7 +53,7 @@ var _ = register(
 	},
 	mutant{
 		name: "job: a recovery leaves the jobs as they were", guard: jobDoubted, file: "fsm/job_firing.go",
-		edits: []string{":= c.MayRepeat(j), j.Fired", ":= false, j.Fired"},
+		edits: []string{"mayRepeat := c.MayRepeat(j)", "mayRepeat := false"},
 		pkg:   jobPlanner, by: []string{"TestSeedsWithRecoveries"},
 		world: "the survivor pays again what the lost members have paid",
 	},

@@ -17,5 +17,5 @@ var _ = register(
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: lets the holder halt", "fsm/standstill.go",
 		"c.Halted && !t.Halted &&", "false &&", "the holder misses its windows for a snapshot"),
 	caughtIn("cluster/control/operations", "TestAStopWaitsItsTurn", oneStandstill, "leader: stops a node during a turn",
-		"cluster/control/operations/standstill.go", "p.hasSnapshotTurn(id) || halted", "halted", "no standby is left"),
+		"cluster/control/operations/standstill.go", "p.hasSnapshotTurn(id) || (halted", "(halted", "no standby is left"),
 )

@@ -23,7 +23,7 @@ var _ = register(
 	},
 	mutant{
 		name: "history: a bootstrap replaces everything", guard: historyStays, file: backupPkg + "/bootstrap_history.go",
-		edits: []string{"if l.Kept() && !compatible {", "if false {", "if l.Kept() || compatible", "if compatible"},
+		edits: []string{"if l.Kept() && !compatible {", "if false {", "if l.Kept() || (compatible", "if (compatible"},
 		pkg:   backupPkg, by: []string{"TestBootstrapOfANodeWithHistory"},
 		world: "the manual's way to start from a snapshot takes the history away",
 	},

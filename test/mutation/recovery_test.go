@@ -77,7 +77,7 @@ var _ = register(
 	},
 	mutant{
 		name: "binding: follows the nodes after the first lease", guard: oneChain, file: "cluster/control/chain_id.go",
-		edits: []string{" || s.Lease.Epoch > 0 && bound != defaultChain:", ":"},
+		edits: []string{" || (s.Lease.Epoch > 0 && bound != defaultChain):", ":"},
 		pkg:   "cluster/control", by: []string{"TestChainIsCorrected"},
 		world: "a snapshot of the wrong chain makes the cluster sign there",
 	},

@@ -106,7 +106,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "end: an overlay that failed stays", guard: wayBack, file: "fsm/home.go",
-		edits: []string{"c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index", "c.Overlaid = e.Index"},
+		edits: []string{"\tc.Overlay = *c.Proven\n\tc.Proven = nil\n", ""},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a bad line of config.ini is offered again by every member, and by every new one",
 	},
@@ -118,7 +118,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "the whole configuration takes the overlay with it", guard: wayBack, file: "fsm/cluster.go",
-		edits: []string{"n.Overlay, n.Overlaid, n.Proven, n.TakeOver = old.Overlay, old.Overlaid, old.Proven, old.TakeOver", "_ = old"},
+		edits: []string{"n.Overlay = old.Overlay\n\tn.Overlaid = old.Overlaid\n\tn.Proven = old.Proven\n\tn.TakeOver = old.TakeOver", "_ = old"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a manager that learns the chain's id from an older state empties the overlay",
 	},

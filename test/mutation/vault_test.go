@@ -5,8 +5,10 @@ var vaultMutants = []mutant{
 	{
 		name: "backup: an empty place becomes a second repository", guard: keptStays, file: "manager/nodebackup/backup.go",
 		edits: []string{
-			"!t.Known, &backup.Source{\n\t\tDir: dir, Files: files,", "true, &backup.Source{\n\t\tDir: dir, Files: files,",
-			"!t.Known, &backup.Source{\n\t\tDir: dir, Files: j.Files,", "true, &backup.Source{\n\t\tDir: dir, Files: j.Files,",
+			"!t.Known\n\tjob.Source = &backup.Source{\n\t\tDir: dir, Files: files,",
+			"true\n\tjob.Source = &backup.Source{\n\t\tDir: dir, Files: files,",
+			"!t.Known\n\tjob.Source = &backup.Source{\n\t\tDir: dir, Files: j.Files,",
+			"true\n\tjob.Source = &backup.Source{\n\t\tDir: dir, Files: j.Files,",
 		},
 		pkg: "manager/nodebackup", by: []string{"TestALostRepository"},
 		world: "a disk that is not mounted takes in the next backup on the disk below it, and no former one is found any more",

@@ -66,7 +66,7 @@ var _ = register(
 	},
 	mutant{
 		name: "votes: an older record is accepted", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
-		edits: []string{"!old.NotFound && last[key] >= old.Slot {", "!old.NotFound && last[key] > 0 {"},
+		edits: []string{"!old.NotFound && last[key] >= old.Slot)", "!old.NotFound && last[key] > 0)"},
 		pkg:   "manager/nodeupdate", by: []string{"TestVotes"},
 		world: "a node that was restored from a disk image votes against itself",
 	},
