@@ -56,20 +56,45 @@ func parseCron(expr string) (crontab, error) {
 			c.matches[i] = func(t time.Time) bool { return set&(1<<cronFields[i].of(t)) != 0 }
 			continue
 		}
-		singleField := slices.Repeat([]string{"*"}, len(fieldExprs))
-		singleField[i] = text
-		if !gronx.IsValid(strings.Join(singleField, " ")) {
+		matches, ok := parseNonstandard(i, text)
+		if !ok {
 			return c, fmt.Errorf("cron %q has an invalid field: %q", expr, text)
 		}
-		c.matches[i] = func(t time.Time) bool {
-			is, err := gronx.New().IsDue(strings.Join(singleField, " "), t)
-			return is && err == nil
-		}
+		c.matches[i] = matches
 	}
 	restricted := func(text string) bool { return text[0] != '*' && text != "?" }
 	c.eitherDay = restricted(fieldExprs[monthDay]) && restricted(fieldExprs[weekday])
 	c.everyHour = fieldExprs[hour] == "*"
 	return c, nil
+}
+
+// parseNonstandard reads one field with gronx.
+func parseNonstandard(field int, list string) (matches func(time.Time) bool, ok bool) {
+	alone := func(text string) string {
+		fields := slices.Repeat([]string{"*"}, len(cronFields))
+		fields[field] = text
+		return strings.Join(fields, " ")
+	}
+	// In a whole list, gronx checks nothing after an item that matches the time at which the process started.
+	for item := range strings.SplitSeq(list, ",") {
+		if !gronx.IsValid(alone(item)) {
+			return nil, false
+		}
+	}
+	matches = func(t time.Time) bool {
+		is, err := gronx.New().IsDue(alone(list), t)
+		return is && err == nil
+	}
+	if field != minute && field != hour {
+		return matches, true
+	}
+	// If no value matches, as with 60/5, a search would try every minute of maxSearchYears.
+	for v := range cronFields[field].high + 1 {
+		if matches(time.Date(2000, 1, 1, v, v, 0, 0, time.UTC)) {
+			return matches, true
+		}
+	}
+	return nil, false
 }
 
 // parse returns the bit set for a list of *, N and N-M, each with an optional /STEP.

@@ -88,3 +88,24 @@ func TestDaysThatMustBothMatch(t *testing.T) {
 		}
 	}
 }
+
+func TestAListWithAnInvalidItemIsRefusedAtAnyTime(t *testing.T) {
+	// One of each field's values is the current one, at which gronx stops reading the list.
+	for i, f := range cronFields {
+		for value := f.low; value <= f.high; value++ {
+			fields := strings.Fields("* * * * *")
+			fields[i] = fmt.Sprint(value, ",", f.high+1)
+			if _, err := parseCron(strings.Join(fields, " ")); err == nil {
+				t.Errorf("%q: got no error, want it to be refused", fields)
+			}
+		}
+	}
+}
+
+func TestATimeOfDayThatNeverComesIsRefusedWithoutASearch(t *testing.T) {
+	for expr, want := range map[string]bool{"60/5 * * * *": false, "0 24/2 * * *": false, "? ? * * *": true} {
+		if _, err := parseCron(expr); (err == nil) != want {
+			t.Errorf("%q: got %v, want valid = %t", expr, err, want)
+		}
+	}
+}
