@@ -119,6 +119,9 @@ func (c RemoveToken) apply(s *State, e Entry) error {
 	return nil
 }
 
+// keptAdmissionsSince is the first entry version in which a token cannot evict a used invite.
+const keptAdmissionsSince = 12
+
 func (c PutInvite) apply(s *State, e Entry) error {
 	n := c.Invite
 	n.Created = e.At
@@ -138,6 +141,13 @@ func (c PutInvite) apply(s *State, e Entry) error {
 		return ErrInviteBad.with("invite ID %q is already in use", n.ID)
 	case member:
 		return ErrInviteBad.with("%q is already a member: to replace its machine, remove it first", n.Member)
+	}
+	// Otherwise a token could evict the invite that keeps a member unconfirmed, and then promote that member.
+	used := dropInvites(s.Invites, func(o Invite) bool { return o.Used == 0 })
+	if n.ByToken() && len(used) >= maxInvites {
+		if s.useVersion(keptAdmissionsSince) {
+			return ErrInviteBad.with("the limit of %d invited members is reached: remove the dead ones", len(used))
+		}
 	}
 	s.Invites = putBounded(s.Invites, n.ID, n, maxInvites, func(n Invite) int64 {
 		if n.Used != 0 {

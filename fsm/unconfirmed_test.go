@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 )
 
@@ -56,5 +57,25 @@ func TestUnconfirmedAfterARecovery(t *testing.T) {
 	}
 	if _, result := s.Apply(stamp(s, PutMember{member("b", 6)})); result.Err != nil {
 		t.Errorf("another one: %v", result.Err)
+	}
+}
+
+func TestATokensInviteEvictsNoRecordOfAnAdmission(t *testing.T) {
+	for version, want := range map[uint32]error{keptAdmissionsSince - 1: nil, keptAdmissionsSince: ErrInviteBad} {
+		s := tokenInvited(t)
+		for i := range maxInvites - 1 {
+			id := fmt.Sprint("j", i)
+			s = must(t, s, PutInvite{inviteOf(id, id)}, UseInvite{id, hash1, id})
+		}
+		s = heldAt(version, s)
+		e := stamp(s, PutInvite{inviteOf("k", "y")})
+		e.Actor = "token:alice"
+		s, result := s.Apply(e)
+		if !errors.Is(result.Err, want) {
+			t.Errorf("version %d: got %v, want %v", version, result.Err, want)
+		}
+		if want != nil && !s.Unconfirmed("x") {
+			t.Errorf("version %d: got a confirmed member, want it to stay unconfirmed", version)
+		}
 	}
 }
