@@ -5,6 +5,8 @@ import "slices"
 const (
 	seriesSince     = 10
 	backupCostSince = 11 // introduced BackupSeries.TestRestored and Retained
+
+	keptTestRestoreSince = 12 // a test restore is remembered when a plain verification follows it
 )
 
 // BackupSeries is what the state remembers about the backups of one kind in one repository. It is needed because
@@ -39,6 +41,13 @@ func (s *State) recordSeries(b Backup, at int64) {
 	s.Series[i].Verified = max(s.Series[i].Verified, b.Verified)
 	if b.Trial && s.useVersion(backupCostSince) {
 		s.Series[i].TestRestored = max(s.Series[i].TestRestored, b.Verified)
+	}
+}
+
+// keepTestRestore moves a backup's test restore to its series, since the backup has room for only one verification.
+func (s *State) keepTestRestore(b Backup, at int64) {
+	if s.useVersion(keptTestRestoreSince) {
+		s.recordSeries(b, at)
 	}
 }
 

@@ -21,3 +21,22 @@ func TestASweepRecordsWhatRemovedBackupsLeft(t *testing.T) {
 		t.Errorf("got %+v at version %d, want 700 retained bytes at version %d", s.Series, s.Level, backupCostSince)
 	}
 }
+
+func TestAPlainVerificationDoesNotEraseATestRestore(t *testing.T) {
+	const testRestored = 15_000
+	for version, want := range map[uint32]int64{keptTestRestoreSince - 1: 0, keptTestRestoreSince: testRestored} {
+		s := heldAt(version, onKept(startTask(KindVerify), "check b")(t))
+		b := s.Backups["b1"]
+		b.Verified = testRestored
+		b.Trial = true
+		s.Backups = withKey(s.Backups, b.ID, b)
+		s = must(t, s, reports(2, of(keptID)))
+		var got int64
+		for _, series := range s.Series {
+			got = series.TestRestored
+		}
+		if got != want {
+			t.Errorf("version %d: got a test restore at %d, want %d", version, got, want)
+		}
+	}
+}

@@ -40,6 +40,9 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		s.markSuspect(b)
 		s.addHistory(e, "backup.damaged", c.Member, "%s in %s%s", b.ID, b.Repository, reasonSuffix(c.Fault))
 	case good && step.Name == StepCheck && readable:
+		if b.Trial && !t.Trial {
+			s.keepTestRestore(b, at)
+		}
 		b.State = BackupDone
 		b.Fault = ""
 		b.Verified = at
