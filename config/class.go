@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"roundtable/internal/lib/hint"
@@ -17,12 +18,16 @@ const (
 	AtManager Class = "manager" // when this manager next starts
 )
 
+// adaptiveKeys follow the chain unless they are set, so setting one is a change even if its stored value stays the same.
+var adaptiveKeys = []string{"node.snapshot_every", "upgrade.min_ready"}
+
 // Changes returns the keys of a class whose values differ between the two configurations, in declaration order.
 func (c *Config) Changes(to *Config, class Class) []string {
 	var list []string
 	others := to.fields()
 	for i, f := range c.fields() {
-		if f.class == class && !equalValues(f.value, others[i].value) {
+		toggled := slices.Contains(adaptiveKeys, f.key) && c.set[f.key] != to.set[f.key]
+		if f.class == class && (toggled || !equalValues(f.value, others[i].value)) {
 			list = append(list, f.key)
 		}
 	}

@@ -408,3 +408,23 @@ func TestReloadRefusesAnotherMembersFile(t *testing.T) {
 		t.Errorf("got %q applied and %q waiting for a reload, want neither", r.done, r.Pending())
 	}
 }
+
+// Writing these keys out turns off their adaptive default, so the updater's copy of the configuration must follow.
+func TestReloadAppliesAKeySetToItsDefault(t *testing.T) {
+	for key, text := range map[string]string{
+		"node.snapshot_every": "[node]\nsnapshot_every = \"2h\"",
+		"upgrade.min_ready":   "[upgrade]\nmin_ready = \"5m\"\n[node]",
+	} {
+		r := newReloading(t)
+		for _, edit := range [][]string{{"[node]", text}, nil} { // add the key, then remove it
+			r.edit(edit...)
+			r.done = nil
+			if err := r.reload(); err != nil {
+				t.Fatal(err)
+			}
+			if want := []string{`live ["` + key + `"]`}; !slices.Equal(r.done, want) {
+				t.Errorf("after the edit %q: got %q, want %q", edit, r.done, want)
+			}
+		}
+	}
+}
