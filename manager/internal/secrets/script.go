@@ -16,9 +16,14 @@ func InScript(file string) (values []string) {
 		return nil
 	}
 	for _, m := range assignment.FindAllStringSubmatch(text, -1) {
-		if HoldsSecret(m[1]) && len(m[2]) >= minSecretWordLen && !hasPublicForm(m[2]) {
+		if AssignsSecret(m[1], m[2]) {
 			values = append(values, Sift(m[0], m[2:])...)
 		}
 	}
 	return values
+}
+
+// AssignsSecret reports whether both a variable's name and its value suggest a secret, unlike USE_AUTH=true.
+func AssignsSecret(name, value string) bool {
+	return HoldsSecret(name) && len(value) >= minSecretWordLen && !hasPublicForm(value)
 }

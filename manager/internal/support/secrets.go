@@ -34,7 +34,7 @@ func secretsOf(c *config.Config) []string {
 		values = append(values, findIn(program, secrets.InScript)...)
 	}
 	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) {
+		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) || secrets.AssignsSecret(name, value) {
 			values = append(values, secrets.Sift(entry, []string{value})...)
 		}
 	}

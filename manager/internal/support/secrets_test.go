@@ -2,6 +2,7 @@ package support
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,6 +57,25 @@ func TestSecretsAreLearnedHoweverTheyWereSaved(t *testing.T) {
 			if got := r.Redact(secret); got != redact.Hidden {
 				t.Errorf("%s: got %q, want it hidden", form, got)
 			}
+		}
+	}
+}
+
+func TestSecretsInTheEnvironmentAreFoundByTheSameNamesAsInScripts(t *testing.T) {
+	c := config.Default()
+	c.Manager.Home = t.TempDir()
+	for name, v := range map[string]struct {
+		value  string
+		secret bool
+	}{
+		"WALLET_PASSPHRASE":      {"Correct-Horse-Battery", true},
+		"CHAT_WEBHOOK_URL":       {"https://chat.example/T0001/Xy7pQ2mN9vLk", true},
+		"REGISTRY_AUTH":          {"dXNlcjpodW50ZXIy99", true},
+		"ROUNDTABLE_READER_AUTH": {"False", false},
+	} {
+		t.Setenv(name, v.value)
+		if got := slices.Contains(secretsOf(c), v.value); got != v.secret {
+			t.Errorf("%s is a secret: got %t, want %t", name, got, v.secret)
 		}
 	}
 }
