@@ -6,6 +6,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/serving"
 )
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After
@@ -26,7 +27,7 @@ func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head cha
 	}
 	for id, m := range s.Members {
 		p := peers[id]
-		if !hasHead(p) || p.Report.Incarnation != m.Incarnation {
+		if !hasHead(s, p) || p.Report.Incarnation != m.Incarnation {
 			continue
 		}
 		if followedLease(m, p, l) || (id == l.Holder && p.Report.Head.Slot <= head) {
@@ -47,10 +48,8 @@ func keepsFailing(m fsm.Member, p health.Peer) bool {
 
 func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Report.Node == "backoff" }
 
-// hasHead reports whether a member's node is known to be running, with a head that is not on an abandoned fork.
-func hasHead(p health.Peer) bool {
-	return p.Alive && p.Report.Node == "running" && p.Report.Head.Num > 0 && !p.Report.Forked
-}
+// hasHead reports whether a member's node is known to be running, with a head on our chain.
+func hasHead(s *fsm.State, p health.Peer) bool { return runsOurChain(s, p) && p.Report.Head.Num > 0 }
 
 // coldStartSlots is how long the leader waits for nodes that are starting: 20 seconds. After a power loss, one of them
 // may have kept a block that the last holder's node lost.
@@ -69,10 +68,10 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 	for _, id := range s.MemberIDs() {
 		m := s.Members[id]
 		p := in.peers[id]
-		if !m.HasNode() || p.Report.Forked {
+		if !m.HasNode() || p.Report.Forked || !serving.OnChain(s.Cluster.ChainID, p.Report.Chain) {
 			continue
 		}
-		switch hasHead := hasHead(p); {
+		switch hasHead := hasHead(s, p); {
 		case !p.Alive:
 			if s.Lease.Open() && !in.takeOver { // after a power loss, its host may still be booting
 				why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)

@@ -108,6 +108,26 @@ func TestColdStartAfterAPowerLoss(t *testing.T) {
 	}
 }
 
+func TestANodeOnAnotherChainKnowsNothingOfOurBlocks(t *testing.T) {
+	s, peers := coldStart()
+	s.Lease = fsm.Lease{Epoch: s.Lease.Epoch, Holder: "b", Incarnation: "earlier", First: 90, Last: 108}
+	m := s.Members["a"]
+	m.Started = chain.Slot(50).UnixMilli()
+	s.Members["a"] = m
+	changePeer(peers, "a", func(p *health.Peer) {
+		p.Report.Chain = "0ther"
+		p.Report.Head = blockOf(130)
+	})
+	in := leaseInput{state: s, peers: peers, mayWait: true}
+	if got := newerBlocksReason(in, "c"); got != "" {
+		t.Errorf("with the holder back: got the reason %q, want none", got)
+	}
+	changePeer(peers, "b", func(p *health.Peer) { *p = health.Peer{} })
+	if got, want := newerBlocksReason(in, "c"), "b could sign until"; !strings.Contains(got, want) {
+		t.Errorf("without the holder: got the reason %q, want %q", got, want)
+	}
+}
+
 func TestColdStartDoesNotWaitForever(t *testing.T) {
 	s, peers := coldStart()
 	changePeer(peers, "a", nodeIs("starting"))

@@ -170,7 +170,7 @@ func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chai
 	case !ours(s, now) && !ours(s, now+1):
 		d.sent = nil
 		d.followers = slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
-			return id == s.Lease.Holder || !hasHead(peers[id]) || peers[id].Report.Head.Slot+maxHeadLag < min(head.Slot, now)
+			return id == s.Lease.Holder || !hasHead(s, peers[id]) || peers[id].Report.Head.Slot+maxHeadLag < min(head.Slot, now)
 		})
 	case !sharesChain(s), last >= 0 && head.Slot < d.sent[last].Slot: // the node has left the fork with those blocks
 		d.followers = nil
@@ -244,7 +244,7 @@ func withoutUndelivered(s *fsm.State, peers map[string]health.Peer) map[string]h
 	if !l.Released || !sharesChain(s) {
 		return peers
 	}
-	if !hasHead(p) || head.Slot > l.Last || !ours(s, head.Slot) {
+	if !hasHead(s, p) || head.Slot > l.Last || !ours(s, head.Slot) {
 		return peers
 	}
 	p.Report.Head.Slot = min(head.Slot, max(OthersHead(s, peers, holder), head.Slot.WindowFirst()-1, s.Final.Slot))
