@@ -25,7 +25,7 @@ func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error)
 func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	switch {
 	case !s.Lease.Open():
-		return now + 1
+		return max(now, s.LostLeaseEnd) + 1 // a member of a lost history may still be signing [S15]
 	case chain.Gapless(s.Round.Schedule, s.Cluster.Ours):
 		return (now + 1).WindowLast() + 1
 	}

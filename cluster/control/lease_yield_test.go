@@ -34,6 +34,14 @@ func TestPlanYield(t *testing.T) {
 	}
 }
 
+func TestAYieldWaitsForTheLeaseOfALostHistory(t *testing.T) {
+	s := fsm.New()
+	s.LostLeaseEnd = 60
+	if got, want := planYield(s, 38), chain.Slot(61); got != want {
+		t.Errorf("got a yield from slot %d, want %d", got, want)
+	}
+}
+
 // TestGivenAway: the holder releases the lease after its last slot, not before.
 func TestGivenAway(t *testing.T) {
 	s := fsm.New()
