@@ -209,7 +209,7 @@ func (h *Home) current() (string, error) {
 	case err != nil:
 		return "", homeError(h.link(), err)
 	}
-	full := target
+	full := filepath.Clean(target)
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(h.dir, target)
 	}

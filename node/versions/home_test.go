@@ -316,3 +316,13 @@ func TestLock(t *testing.T) {
 		t.Errorf("left: %q", left)
 	}
 }
+
+func TestCurrentMayEndWithASlash(t *testing.T) {
+	h := home(t)
+	version(t, h, "v1.2.2")
+	must(t, os.Remove(h.link()))
+	must(t, os.Symlink(h.folder("v1.2.2")+"/", h.link())) // as a shell completes it
+	if v, err := h.Current(); err != nil || v.Tag != "v1.2.2" {
+		t.Errorf("got version %q and error %v, want v1.2.2", v.Tag, err)
+	}
+}
