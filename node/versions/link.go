@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/lib/fsutil"
 )
 
 // Link installs an external folder as a version by symlinking versions/<tag> to it. It replaces neither the current
@@ -31,8 +32,10 @@ func (h *Home) Link(tag, folder string) error {
 	defer unlock()
 	existing, err := os.Readlink(h.folder(tag))
 	current, _ := h.current()
+	// A link that already leads to the folder is only ever replaced by a direct one: another might lead to itself.
+	canShorten := err == nil && existing != folder && tag != current && fsutil.Resolve(folder) == folder
 	switch {
-	case err == nil && existing == folder:
+	case sameFolder(h.folder(tag), folder) && !canShorten:
 		return nil
 	case tag == Genesis, errors.Is(err, unix.EINVAL):
 		return problem(ErrInUse, "remove one of the two", "version %s is in %s, so %s is not used", tag, h.folder(tag), folder)

@@ -156,3 +156,23 @@ func TestACopyOfADownloadBelongsToTheOperator(t *testing.T) {
 		t.Errorf("got %q removed and error %v, want %q", removed, err, want)
 	}
 }
+
+func TestLinkAcceptsAnotherNameOfTheVersionsFolder(t *testing.T) {
+	h := home(t)
+	elsewhere := home(t)
+	version(t, h, "real")
+	version(t, elsewhere, "mine")
+	must(t, h.Link("linked", elsewhere.folder("mine")))
+	must(t, h.Link("running", elsewhere.folder("mine")))
+	must(t, h.Switch("running"))
+	alias := filepath.Join(t.TempDir(), "alias")
+	must(t, os.Symlink(elsewhere.folder("mine"), alias))
+	for tag, folder := range map[string]string{"real": h.folder("real"), "linked": h.folder("linked"), "running": alias} {
+		if err := h.Link(tag, folder); err != nil {
+			t.Errorf("%s: got %v, want it accepted", tag, err)
+		}
+		if _, err := h.Load(tag); err != nil {
+			t.Errorf("%s: got %v, want it still installed", tag, err)
+		}
+	}
+}
