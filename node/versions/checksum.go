@@ -2,9 +2,12 @@ package versions
 
 import (
 	"bufio"
+	"bytes"
 	"path"
 	"regexp"
 	"strings"
+
+	"roundtable/internal/lib/usertext"
 )
 
 var (
@@ -31,7 +34,7 @@ func findSum(text, name string) string {
 	var found []string
 	lines := 0
 	bareSum := ""
-	scan := bufio.NewScanner(strings.NewReader(text))
+	scan := bufio.NewScanner(bytes.NewReader(usertext.Decode([]byte(text))))
 	for scan.Scan() {
 		line := strings.TrimSpace(scan.Text())
 		if line == "" || strings.HasPrefix(line, "#") {

@@ -552,3 +552,16 @@ func TestAServerThatHidesMissingFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestAChecksumFileMayHaveAByteOrderMark(t *testing.T) {
+	sum := sumOf(nil)
+	line := sum + "  nodeos.deb\r\n"
+	for encoding, text := range map[string]string{
+		"UTF-8":  "\ufeff" + line,
+		"UTF-16": "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00",
+	} {
+		if got := findSum(text, "nodeos.deb"); got != sum {
+			t.Errorf("%s: got %q, want %q", encoding, got, sum)
+		}
+	}
+}
