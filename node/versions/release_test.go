@@ -198,3 +198,14 @@ func TestLocate(t *testing.T) {
 		wantKind(t, CheckSource(source), ErrSource)
 	}
 }
+
+func TestAnArchiveBelowAFolderNamedReposIsNoRelease(t *testing.T) {
+	h := bareHome(t, t.TempDir())
+	for _, source := range []string{
+		"https://example.org/repos/{tag}/nodeos.deb", "https://example.org/repos/eos/nodeos-{version}.tar.gz",
+	} {
+		if got, err := h.locate(source, "v1.2.2"); err != nil || got.how != HowURL {
+			t.Errorf("%s: got %q and error %v, want %q", source, got.how, err, HowURL)
+		}
+	}
+}

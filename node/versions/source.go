@@ -47,6 +47,9 @@ type location struct {
 
 const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://HOST/{tag}/nodeos-{arch}.deb, github.com/OWNER/REPO or https://HOST/api/v3/repos/OWNER/REPO; {tag}, {version}, {os} and {arch} are filled in"
 
+// archiveExtensions tell a file in a mirror's folder "repos" from a repository of a release API.
+var archiveExtensions = []string{".deb", ".zip", ".tar", ".tgz", ".gz", ".zst", ".xz"}
+
 func (h *Home) locate(source, tag string) (location, error) {
 	filled := expandPlaceholders(source, tag, h.cfg.OS, h.cfg.Arch)
 	bad := func(why string) (location, error) {
@@ -85,7 +88,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 				return bad("has no API")
 			}
 			return location{how: HowRelease, url: base, repo: parts[0] + "/" + parts[1]}, nil
-		case n >= 3 && parts[n-3] == "repos":
+		case n >= 3 && parts[n-3] == "repos" && !slices.Contains(archiveExtensions, path.Ext(u.Path)):
 			base := *u
 			base.Path = "/" + strings.Join(parts[:n-3], "/")
 			base.RawPath = ""
