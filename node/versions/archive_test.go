@@ -450,3 +450,12 @@ func TestARunFileBesideTheBinarysFolderIsIgnored(t *testing.T) {
 		t.Errorf("got the binary %q and error %v, want %q", v.Binary, err, want)
 	}
 }
+
+func TestAZipWithARunFileNeedsNoExecutableBit(t *testing.T) {
+	archive := zipOf(t,
+		zipEntry{"run.toml", 0, []byte("[node]\nbinary = \"bin/nodeos\"\n")},
+		zipEntry{"bin/nodeos", 0, nodeos("v1.2.2")})
+	if _, err := home(t).Stage(t.Context(), put(t, "nodeos.zip", archive), nil); err != nil {
+		t.Errorf("got %v, want the version installed", err)
+	}
+}

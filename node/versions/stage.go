@@ -352,17 +352,19 @@ func (h *Home) unpack(
 	if err := asProblem(t.finish(), staging); err != nil {
 		return "", err
 	}
+	binary, notFound := t.binary(bare)
+	if notFound == nil {
+		if err := root.Chmod(binary, 0o755); err != nil { // a .zip may lack the executable bit
+			return "", homeError(binary, err)
+		}
+		h.step("chmod the binary")
+	}
 	if folder := t.versionFolder(bare); folder != "" {
 		return filepath.Join(staging, folder), nil
 	}
-	binary, err := t.binary(bare)
-	if err != nil {
-		return "", err
+	if notFound != nil {
+		return "", notFound
 	}
-	if err := root.Chmod(binary, 0o755); err != nil { // a .zip may lack the executable bit
-		return "", homeError(binary, err)
-	}
-	h.step("chmod the binary")
 	return staging, h.writeRun(staging, req.Tag, binary)
 }
 
