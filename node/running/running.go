@@ -241,6 +241,7 @@ func (p Proc) readConfig(n *Node) error {
 	readable := config
 	if n.pathMap != nil {
 		n.root = p.path(n.PID, "root")
+		n.data = followAbsoluteLinks(n.root, n.data)
 		config = followAbsoluteLinks(n.root, config)
 		readable = filepath.Join(n.root, config)
 	}
