@@ -55,7 +55,7 @@ func NewFileSigner(path string) (*FileSigner, error) {
 // ReadKeys reads a key file in the format of ParseKeys. The file must belong to the manager's user or root, and
 // pass fileaccess.CheckPrivate.
 func ReadKeys(path string) ([]*k1.PrivateKey, error) {
-	f, err := os.Open(path)
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}

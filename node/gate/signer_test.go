@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"roundtable/node/k1"
 )
@@ -99,5 +101,25 @@ func TestKeyFileForms(t *testing.T) {
 		case err != nil && (strings.Contains(err.Error(), devPrivate[:20]) || strings.Contains(err.Error(), secondWIF)):
 			t.Errorf("%s: the error shows a key", name)
 		}
+	}
+}
+
+func TestAKeyFileThatIsAPipeIsRefusedWithoutWaiting(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "keys")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := ReadKeys(path)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if !errors.Is(err, ErrKeyFile) {
+			t.Errorf("got %v, want %v", err, ErrKeyFile)
+		}
+	case <-time.After(10 * time.Second):
+		t.Errorf("got no answer, want %v", ErrKeyFile)
 	}
 }
