@@ -269,3 +269,26 @@ func TestAnIntactPackForOtherKeysIsNoDamage(t *testing.T) {
 		t.Errorf("got %v, want %v and no damage", err, backup.ErrKey)
 	}
 }
+
+func TestAPackForOtherKeysDoesNotStopTheProofOfOtherBackups(t *testing.T) {
+	offline := newIdentity(t)
+	s := &backuptest.Memory{}
+	both := open(t, s, alsoFor(offline))
+	src := backup.Source{Dir: t.TempDir(), Meta: meta("a")}
+	write(t, filepath.Join(src.Dir, "snapshot.bin"), noise(1, 100_000))
+	commitBackup(t, both, "sound", src)
+	src.Meta.Kind = "snapshot"
+	src.Meta.HeadID = ""
+	commitBackup(t, open(t, s, alsoFor()), "first", src)
+	src.Bases = []string{"first"}
+	commitBackup(t, both, "second", src)
+	got := map[string]error{}
+	r := open(t, s, backup.Options{Identities: []age.Identity{offline}})
+	err := r.Prove(t.Context(), []string{"second", "sound"}, func(id string, _ backup.Info, err error) { got[id] = err })
+	if err != nil || len(got) != 2 {
+		t.Fatalf("got %v and the results %v, want no error and two results", err, got)
+	}
+	if got["sound"] != nil || !errors.Is(got["second"], backup.ErrKey) {
+		t.Errorf("got %v, want only the second backup refused, with %v", got, backup.ErrKey)
+	}
+}

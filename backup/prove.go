@@ -15,7 +15,7 @@ import (
 
 // Prove validates backups of unknown origin without reading them in full: their objects must exist, and a chain
 // snapshot must belong to the manifest's chain and have a header that nodeos accepts. It calls visit serially for each
-// backup, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error aborts Prove.
+// backup, with nil, ErrChain, ErrKey, a *Damage or ErrNoBackup. Any other error aborts Prove.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
 	sizes, err := r.sizes(ctx, []string{packsPrefix, tablesPrefix, manifestsPrefix})
 	if err != nil {
@@ -24,7 +24,9 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	var visitMu sync.Mutex
 	return forEach(ctx, r.transfers, ids, func(ctx context.Context, id string) error {
 		i, err := r.prove(ctx, id, sizes)
-		if damage := (*Damage)(nil); err != nil && !errors.As(err, &damage) && !errors.Is(err, ErrChain) && !errors.Is(err, ErrNoBackup) {
+		_, damaged := errors.AsType[*Damage](err)
+		refused := damaged || errors.Is(err, ErrChain) || errors.Is(err, ErrKey) || errors.Is(err, ErrNoBackup)
+		if err != nil && !refused {
 			return err
 		}
 		visitMu.Lock()
