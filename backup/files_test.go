@@ -359,3 +359,17 @@ func TestProgress(t *testing.T) {
 		fmt.Fprintln(os.Stderr, s.Counts())
 	}
 }
+
+func TestALinkIsFollowedIfTheNodeItselfIsInAFolderNamedFinalizers(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "finalizers")
+	dir := filepath.Join(home, "data")
+	write(t, filepath.Join(dir, "state/shared_memory.bin"), []byte("state"))
+	write(t, filepath.Join(home, "disk/blocks.log"), []byte("blocks"))
+	if err := os.Symlink(filepath.Join(home, "disk"), filepath.Join(dir, "blocks")); err != nil {
+		t.Fatal(err)
+	}
+	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
+	if got := commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")}).Files; got != 2 {
+		t.Errorf("got %d files, want 2: the state and the block log", got)
+	}
+}
