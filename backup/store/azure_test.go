@@ -189,3 +189,17 @@ func TestAConnectionStringThatOverridesTheAccountIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestASignatureIsRefusedOnlyForAnotherAddress(t *testing.T) {
+	offline(t)
+	o := Options{Env: []string{"AZURE_STORAGE_ACCOUNT=account", "AZURE_STORAGE_SAS_TOKEN=sv=1&sig=secret"}}
+	for query, want := range map[string]Code{
+		"protocol=https": "", "domain=blob.core.windows.net": "",
+		"protocol=http": BadURL, "domain=example.invalid": BadURL, "storage_account=other": BadURL,
+	} {
+		_, err := Open(t.Context(), "azblob://kept?"+query, o) // sends no request
+		if got := CodeOf(err); got != want {
+			t.Errorf("%s: got %v, want the code %q", query, err, string(want))
+		}
+	}
+}

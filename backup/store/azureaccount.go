@@ -92,7 +92,8 @@ func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Cli
 		}
 		return container.NewClientWithSharedKeyCredential(containerURL, shared, options)
 	case sas != "":
-		if envAccount.name != "" && envAccount != account { // the URL must not redirect the token to another account
+		envURL, _ := envAccount.url()                      // "" if it is invalid
+		if envAccount.name != "" && envURL != accountURL { // the URL must not redirect the token to another account
 			return nil, problem(BadURL, errors.New("AZURE_STORAGE_SAS_TOKEN is for a different account or host"), "")
 		}
 		return container.NewClientWithNoCredential(containerURL+"?"+strings.TrimPrefix(sas, "?"), options)
