@@ -74,8 +74,11 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 		}
 	}
 	resp, failure := r.queryNode(ctx, q)
-	if failure == nil || q.forwarded || !q.retryable(ctx, failure) {
+	if failure == nil || !q.retryable(ctx, failure) {
 		return resp, failure
+	}
+	if q.forwarded {
+		return response{}, errClosed // so that the sender tries another node
 	}
 	responsive, failed := r.splitByFailure(s.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, append(responsive, failed...)); done {

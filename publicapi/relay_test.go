@@ -128,3 +128,14 @@ func TestATransactionWaitsForTheMemberThatHasIt(t *testing.T) {
 		t.Errorf("got %q at the second member, want nothing", got)
 	}
 }
+
+func TestAReadThatBreaksOffAtAMemberGoesToTheNextNode(t *testing.T) {
+	holder, standby := newWorld(t), newWorld(t)
+	holder.sync()
+	standby.sync()
+	holder.members.Store([]string{standby.addr})
+	holder.producing.Store(true)
+	standby.node.answers(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	holder.expect(http.StatusOK, "of "+holder.node.addr(), http.MethodPost, getAccount, "{}")
+	holder.expect(http.StatusBadGateway, "may have been accepted", http.MethodPost, "/v1/chain/send_transaction", "{}")
+}

@@ -60,7 +60,7 @@ func (q query) cause(ctx context.Context, err error) error {
 type response struct {
 	status      int
 	contentType string
-	declined    bool // no node received the request, so another member may try
+	declined    bool // no node answered, and another member may safely try
 	body        []byte
 
 	// A large response, or one of unknown length, has a stream instead of a body.
