@@ -31,7 +31,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	m := s.Member(s.Self)
 	report := s.Peers[s.Self].Report
 	holds := s.Held() && s.State.Lease.Holder == s.Self && m.Sealed == ""
-	joined := condition{isMember, "this manager has not joined the cluster yet"}
+	joined := condition{isMember && !s.Removed, "this manager has not joined the cluster yet"}
 	if s.Removed {
 		joined.problem = removedText
 	}

@@ -228,3 +228,15 @@ func TestTheHealthCheckOfARemovedMemberSaysSo(t *testing.T) {
 		t.Errorf("got %q, want %q", got, removedText)
 	}
 }
+
+// A member that was removed while it was away is still in its own state.
+func TestARemovedMemberFailsTheHealthChecksWhateverItsStateSays(t *testing.T) {
+	f := newFixture(t)
+	f.hold("b")
+	f.Removed = true
+	for _, check := range []string{"ready", "synced", "standby"} {
+		if got, _ := f.Health(check); got != removedText {
+			t.Errorf("%s: got %q, want %q", check, got, removedText)
+		}
+	}
+}
