@@ -87,6 +87,7 @@ func (t *timeline) plannedChange(e fsm.Event) string {
 	case "member.started":
 		return "the manager of " + e.Subject + " restarted"
 	case "member.removed":
+		delete(t.inMaintenance, e.Subject)
 		return e.Subject + " was removed from the cluster"
 	case fsm.ProductionYielded:
 		return "production was yielded to a node outside the cluster"

@@ -57,6 +57,16 @@ func TestTimeline(t *testing.T) {
 				"maintenance switched on for the whole cluster [] incident=false operation=",
 				"maintenance switched on for b [b] incident=false operation=")
 		},
+		"maintenance ends with its member": func(f *fixture) {
+			b := f.State.Members["b"]
+			f.at(10, fsm.SetMember{ID: "b", Maintenance: new(true)})
+			f.at(20, fsm.RemoveMember{ID: "b"})
+			f.at(30, fsm.PutMember{Member: b})
+			f.at(40, fsm.SetMember{ID: "b", Priority: new(3)})
+			f.wantTimeline("b joined the cluster [b] incident=false operation=",
+				"b was removed from the cluster [b] incident=false operation=",
+				"maintenance switched on for b [b] incident=false operation=")
+		},
 		"each operation is listed once, with its ID": func(f *fixture) {
 			restart := fsm.StartOperation{Name: fsm.KindRestart, Roll: &fsm.Roll{Members: []string{"b"}, Limit: 60_000}}
 			handoff := f.ended(10, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: "c", When: "now"}},
