@@ -70,7 +70,7 @@ func (n *lastHeadTimes) update(s *Snapshot) map[string]int64 {
 	for id := range s.State.Members {
 		heads[id] = n.head[id]
 		if slot := s.Peers[id].Report.Head.Slot; slot != 0 {
-			heads[id] = slot.UnixMilli()
+			heads[id] = max(heads[id], slot.UnixMilli()) // a node that replays has an older head
 		}
 	}
 	n.head = heads

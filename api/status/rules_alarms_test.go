@@ -47,6 +47,13 @@ func TestAlarmAlerts(t *testing.T) {
 				}
 			}
 		},
+		"an old alarm does not return when the node replays older blocks": func(f *fixture) {
+			f.apply(alarm("dirty", "b", fsm.CauseNodeNotStarted))
+			f.report(func(r *health.Report) { r.Head.Slot += 2 }, "b")
+			f.want()
+			f.report(func(r *health.Report) { r.Head.Slot -= 1000 }, "b")
+			f.want()
+		},
 		"an old alarm does not return when the node restarts": func(f *fixture) {
 			f.apply(alarm("dirty", "b", fsm.CauseNodeNotStarted))
 			f.report(func(r *health.Report) { r.Head.Slot += 2 }, "b")
