@@ -93,6 +93,11 @@ func (s *Snapshot) onOurChain(r health.Report) bool {
 	return serving.OnChain(s.State.Cluster.ChainID, r.Chain)
 }
 
+// runsOnOurChain reports whether a member's node is running, and is not known to be on another chain.
+func (s *Snapshot) runsOnOurChain(id string) bool {
+	return s.nodeRunning(id) && s.onOurChain(s.Peers[id].Report)
+}
+
 func voteTime(slot chain.Slot) string {
 	if slot == 0 {
 		return ""

@@ -95,7 +95,7 @@ func (s *Snapshot) Lag(head chain.Block) uint64 {
 	}
 	best := head.Slot
 	for id := range s.State.Members {
-		if s.nodeRunning(id) && s.onOurChain(s.Peers[id].Report) {
+		if s.runsOnOurChain(id) {
 			best = max(best, s.Peers[id].Report.Head.Slot)
 		}
 	}

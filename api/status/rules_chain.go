@@ -18,7 +18,7 @@ func (s *Snapshot) chainIsolation() (latest health.Isolation, lost bool) {
 	for id := range s.State.Members {
 		r := s.Peers[id].Report
 		switch {
-		case !s.nodeRunning(id) || s.entryVersion(id) < isolationVersion:
+		case !s.runsOnOurChain(id) || s.entryVersion(id) < isolationVersion:
 		case s.State.Members[id].Reader: // it may have its own peers, which do not get our blocks
 		case r.Isolation.Since > latest.Since:
 			latest = r.Isolation

@@ -101,3 +101,19 @@ func TestMembersAreJudgedByWhatTheyDo(t *testing.T) {
 		},
 	})
 }
+
+func TestANodeOnAnotherChainHidesNoAlert(t *testing.T) {
+	for code, problem := range map[string]func(*health.Report){
+		wire.AlertChainLost:      isolate,
+		wire.AlertFinalityStands: func(r *health.Report) { r.Finality.Stands = 45 },
+		wire.AlertChainStands:    func(r *health.Report) { r.Watch.Still = 2400 },
+	} {
+		f := newFixture(t)
+		f.State.Cluster.ChainID = strings.Repeat("a", 64)
+		f.report(problem, "a", "b")
+		f.report(func(r *health.Report) { r.Chain = "bbbb" }, "c")
+		if !f.hasAlert(code) {
+			t.Errorf("got %+v, want %s", f.alerts(), code)
+		}
+	}
+}

@@ -114,7 +114,7 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 func (s *Snapshot) finality() (merged health.Finality) {
 	first := true
 	for _, id := range s.State.MemberIDs() {
-		if !s.nodeRunning(id) || s.Lag(s.Peers[id].Report.Head) > maxFinalityLag || s.State.Members[id].Reader {
+		if !s.runsOnOurChain(id) || s.Lag(s.Peers[id].Report.Head) > maxFinalityLag || s.State.Members[id].Reader {
 			continue // a reader's node does not process votes
 		}
 		f := s.Peers[id].Report.Finality
@@ -127,10 +127,13 @@ func (s *Snapshot) finality() (merged health.Finality) {
 		}
 		merged.Stands = min(merged.Stands, f.Stands)
 		merged.Trouble = cmp.Or(f.Trouble, merged.Trouble)
-		if f.Key != "" {
-			merged.Silent = min(merged.Silent, f.Silent)
-			merged.Key = f.Key
+		if f.Key == "" {
+			continue // this node does not know whether we vote
 		}
+		if merged.Key == "" || f.Silent < merged.Silent {
+			merged.Silent = f.Silent
+		}
+		merged.Key = f.Key
 	}
 	return merged
 }

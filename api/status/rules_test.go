@@ -284,6 +284,10 @@ func TestFinalityAlerts(t *testing.T) {
 			f.report(func(r *health.Report) { r.LIB, r.Head.Num = 1, newChainBlocks-1 }, nodes...)
 			f.want()
 		},
+		"a node that does not know our key hides nothing": func(f *fixture) {
+			finality(f, silent, "b", "c")
+			f.want("warning finalizer_silent: our finalizer has not voted for 40 s")
+		},
 		"restarting": func(f *fixture) {
 			finality(f, health.Finality{Key: silent.Key, Silent: 9}, nodes...)
 			f.want()
@@ -370,6 +374,17 @@ func TestWatchdogAlerts(t *testing.T) {
 			f.want("warning disk_full: the disk with /data of member a is nearly full", "warning disk_full*member b")
 			f.keepFor(10 * time.Minute)
 			f.want("critical disk_full*member a", "warning disk_full*member b")
+		},
+		"a tight state database on the holder becomes critical": func(f *fixture) {
+			space(f, "a", health.Room{Left: 300, Size: 16384, Tight: true})
+			space(f, "b", health.Room{Left: 299, Size: 16384, Tight: true})
+			f.keepFor(10 * time.Minute)
+			f.want("critical state_full: the state database of member a")
+		},
+		"a tight state database comes before a smaller one": func(f *fixture) {
+			space(f, "b", health.Room{Left: 300, Size: 16384, Tight: true})
+			space(f, "c", health.Room{Left: 200, Size: 4096})
+			f.want("* state_full: the state database of member b")
 		},
 		"only the fullest state database": func(f *fixture) {
 			space(f, "b", health.Room{Left: 900, Size: 16384})

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -21,10 +22,10 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 			continue
 		}
 		w := p.Report.Watch
-		if s.nodeRunning(id) && (stalledSeconds < 0 || w.Still < stalledSeconds) {
+		if s.runsOnOurChain(id) && (stalledSeconds < 0 || w.Still < stalledSeconds) {
 			stalledSeconds = w.Still
 		}
-		if w.Stranded && s.nodeRunning(id) && !p.Report.Forked && s.onOurChain(p.Report) {
+		if w.Stranded && s.runsOnOurChain(id) && !p.Report.Forked {
 			s.addStranded(alerts, id)
 		}
 		if w.Behind > 0 && !s.State.StandsStill(id, s.Now.UnixMilli()) {
@@ -85,7 +86,8 @@ func (s *Snapshot) fullestState() (member string, fullest health.Room, advise fu
 			if r.Dir != "" || !s.Peers[id].Alive {
 				continue
 			}
-			if member == "" || (r.Tight && !fullest.Tight) || r.Left < fullest.Left {
+			order := cmp.Or(cmp.Compare(s.urgency(id, r), s.urgency(member, fullest)), cmp.Compare(fullest.Left, r.Left))
+			if member == "" || order > 0 {
 				fullest = r
 				member = id
 			}
@@ -98,6 +100,19 @@ func (s *Snapshot) fullestState() (member string, fullest health.Room, advise fu
 		}
 	}
 	return member, fullest, func(d *Draft) { adviseStateSize(d, fullest.Size, limit, inArgs) }
+}
+
+// urgency ranks a member's lack of space. A tight holder ranks above other tight members, since only it is critical.
+func (s *Snapshot) urgency(id string, r health.Room) int {
+	switch {
+	case r.Exhausted:
+		return 3
+	case r.Tight && s.Held() && s.State.Lease.Holder == id:
+		return 2
+	case r.Tight:
+		return 1
+	}
+	return 0
 }
 
 func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
