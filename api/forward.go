@@ -37,7 +37,17 @@ func (r *Request) forwardToLeader() (Response, bool) {
 }
 
 // Forwarded reports whether another member sent the request on a client's behalf. Such a request is answered locally.
-func (r *Request) Forwarded() bool { return r.Header.Get(viaHeader) != "" }
+// A reverse proxy may add the same header, so the header counts only if it names a member or comes from one.
+func (r *Request) Forwarded() bool {
+	via := r.Header.Get(viaHeader)
+	if via == "" {
+		return false
+	}
+	first, _, _ := strings.Cut(via, ",")
+	sender := strings.TrimPrefix(first, "1.1 ")
+	_, isMember := r.server.state().Members[sender]
+	return isMember || sender == r.server.cfg.Self || r.client.Member != ""
+}
 
 // StatusError is the HTTP status of a member's unsuccessful response.
 type StatusError int

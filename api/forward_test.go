@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -38,6 +39,9 @@ func TestReadsAreForwardedToTheLeader(t *testing.T) {
 		if !hasReason() {
 			t.Errorf("%s: it was not forwarded", path)
 		}
+		if !hasReason("Via", "1.1 Caddy") {
+			t.Errorf("%s: a request through a reverse proxy was not forwarded", path)
+		}
 		if hasReason("Via", "1.1 c") {
 			t.Errorf("%s: a forwarded request was forwarded again", path)
 		}
@@ -47,5 +51,30 @@ func TestReadsAreForwardedToTheLeader(t *testing.T) {
 		if resp := call(t, srv, http.MethodGet, path, "", nil); resp.StatusCode != http.StatusOK {
 			t.Errorf("%s without a leader: %s", path, resp.Status)
 		}
+	}
+}
+
+func TestAFollowerAlsoSaysThatACanceledOperationStillRuns(t *testing.T) {
+	w := newWorld(t)
+	leader := listen(t, w.server(t))
+	a := w.state.Members["a"]
+	a.API = leader.URL
+	w.apply(t, fsm.PutMember{Member: a})
+	follower := listen(t, w.server(t, func(c *Config) {
+		c.Self = "c"
+		c.Client = leader.Client()
+	}))
+	var started wire.Started
+	call(t, leader, http.MethodPost, "/cluster/upgrade", `{"tag":"v2"}`, &started)
+	w.turn(t, fsm.StepStage, "a", "b", "c")
+	for _, id := range []string{"a", "b", "c"} {
+		w.end(t, id, "")
+	}
+	w.turn(t, fsm.StepSwitch, "b")
+
+	var o wire.Operation
+	resp := call(t, follower, http.MethodDelete, "/cluster/operations/"+started.Operation, "", &o)
+	if resp.StatusCode != http.StatusAccepted || o.Outcome != fsm.Running {
+		t.Errorf("got %d and the outcome %q, want 202 and a running operation", resp.StatusCode, o.Outcome)
 	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"sort"
@@ -64,7 +65,12 @@ func (s *Server) cancelOperation(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	resp, err := s.getOperation(r)
-	if v, ok := resp.Body.(wire.Operation); ok && v.Outcome == fsm.Running {
+	if err != nil {
+		return Response{}, err
+	}
+	var v wire.Operation
+	err = json.Unmarshal(encode(resp.Body).data, &v) // the leader's response is already encoded
+	if v.Outcome == fsm.Running {
 		resp.Status = http.StatusAccepted
 	}
 	return resp, err
