@@ -16,6 +16,7 @@ import (
 	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
@@ -168,13 +169,18 @@ func valueOr[T any](p *T, fallback T) T {
 func (b *backups) deletePlan(r *Request) (Response, error) {
 	id := r.PathValue("id")
 	state := b.state()
-	if _, isHandoff := state.Handoffs[id]; !isHandoff {
+	key, err := r.idempotencyKey(nil)
+	if err != nil {
+		return Response{}, err
+	}
+	_, isRetry := control.Repeated(state, key)
+	if _, isHandoff := state.Handoffs[id]; !isHandoff && !isRetry {
 		if _, err := findPlan(state, id); err != nil {
 			return Response{}, err
 		}
 	}
-	state, err := r.changeIdempotent(nil, b.propose(fsm.RemovePlan{ID: id}))
-	return Response{Body: wire.Removed{Index: state.Index, ID: id}}, err
+	index, err := r.propose(nil, fsm.RemovePlan{ID: id})
+	return Response{Body: wire.Removed{Index: index, ID: id}}, err
 }
 
 // runPlan runs a plan now, regardless of its schedule.
