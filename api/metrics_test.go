@@ -15,6 +15,7 @@ import (
 	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -297,4 +298,22 @@ A witness has no gate or node metrics, and a reader has no gate metrics.
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.Name, f.Kind, cmp.Or(strings.Join(f.Labels, ", "), "-"), strings.ReplaceAll(f.Help, "|", "\\|"))
 	}
 	return b.String()
+}
+
+func TestAnOvertakenScrapeCountsNothingTwice(t *testing.T) {
+	w := newWorld(t)
+	source := w.server(t).source
+	older := source.quickSnapshot()
+	w.apply(t, fsm.RaiseAlarm{Name: "doubled", Subject: "alice", Text: "block 5"})
+	w.apply(t, fsm.FinishOperation{ID: w.start(t), Outcome: fsm.Canceled, Reason: "by an operator"})
+	newer := source.quickSnapshot()
+
+	counted := newTotals(now)
+	counted.collect(newer, make(chan prometheus.Metric, 1000))
+	counted.collect(older, make(chan prometheus.Metric, 1000))
+	counted.collect(newer, make(chan prometheus.Metric, 1000))
+	canceled := counted.outcomes[[2]string{fsm.KindHandoff, string(fsm.Canceled)}]
+	if counted.alarms != 1 || canceled != 1 {
+		t.Errorf("got %d alarms and %d canceled handoffs, want 1 and 1", counted.alarms, canceled)
+	}
 }

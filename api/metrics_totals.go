@@ -19,6 +19,7 @@ type totals struct {
 	since int64 // Unix ms
 
 	mu           sync.Mutex // serializes scrapes
+	newest       *status.Snapshot
 	slots        slotCounters
 	countedIndex uint64 // log index up to which the history is counted
 	changes      map[string]uint64
@@ -57,6 +58,10 @@ func newTotals(since time.Time) *totals {
 func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.newest != nil && t.newest.State.Index > v.State.Index { // a later scrape got the lock first
+		v = t.newest
+	}
+	t.newest = v
 	t.slots.collect(v, out)
 	t.countHistory(v.State)
 	out.Counts(metricChanges, t.changes)
