@@ -131,7 +131,7 @@ func (c *Client) Split() []*Client {
 }
 
 func (c *Client) direct(e *endpoint) *Client {
-	cfg := Config{Direct: true, Timeout: c.cfg.Timeout}
+	cfg := Config{Direct: true, Timeout: c.cfg.Timeout, BeforeChange: c.cfg.BeforeChange}
 	return &Client{cfg: cfg, first: e, endpoints: []*endpoint{e}}
 }
 

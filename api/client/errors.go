@@ -58,7 +58,7 @@ func (e *Error) transient() bool {
 // guarantee that it did not; the rest include timeouts and a proxy's 502.
 func (e *Error) mayHaveApplied() bool {
 	switch e.Code {
-	case wire.CodeNoLeader, wire.CodeClosing, wire.CodeStarting, wire.CodeJobUnchecked:
+	case wire.CodeNoLeader, wire.CodeClosing, wire.CodeStarting, wire.CodeRemoved, wire.CodeJobUnchecked:
 		return false
 	}
 	return e.Status >= http.StatusInternalServerError

@@ -223,7 +223,7 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 			return a.resp, nil
 		case fallback == nil:
 			fallback = a.resp
-			time.AfterFunc(unavailableGrace, giveUp)
+			time.AfterFunc(max(unavailableGrace, r.hedge), giveUp) // another server may hold the request on purpose
 		}
 	}
 	switch {

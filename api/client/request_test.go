@@ -63,6 +63,7 @@ func TestChange(t *testing.T) {
 		"failures are skipped": {servers: []handler{hangUp, noLeader, accept}, want: ok, attempts: 3},
 		"rejection is final":   {servers: []handler{reject(409, "busy"), accept}, want: "409busy", attempts: 1},
 		"no leader anywhere":   {servers: []handler{noLeader, noLeader}, want: "503no_leader", attempts: 2},
+		"removed member":       {servers: []handler{reject(503, "removed")}, want: "503removed", attempts: 1},
 		"frozen server is hedged": {
 			servers: []handler{frozen, accept}, want: ok, took: 500 * ms, attempts: 2, notices: []string{hedged},
 		},
@@ -269,5 +270,26 @@ func TestAQueuedHandoffIsWaitedFor(t *testing.T) {
 				t.Errorf("queue %q: got %s, want %s", queue, got, want)
 			}
 		})
+	}
+}
+
+func TestAnUnavailableServerDoesNotCutShortASlowRoute(t *testing.T) {
+	for _, path := range []string{"/cluster/yield", "/cluster/jobs/j/run?wait=1m"} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := connect(t, Config{}, reject(503, "closing"), delayed(6*time.Second, reply(200, "{}")))
+			if _, err := call[struct{}](t.Context(), c, http.MethodPost, path, nil, nil); err != nil {
+				t.Errorf("%s: got %v, want the second server's answer", path, err)
+			}
+		})
+	}
+}
+
+func TestBeforeChangeAlsoRunsForAChangeOfOneMember(t *testing.T) {
+	calls := 0
+	c, _ := connect(t, Config{BeforeChange: func(context.Context) { calls++ }}, reply(200, "{}"))
+	_, restoreErr := c.RestoreSnapshot(t.Context(), "a", wire.SnapshotRestoreRequest{})
+	_, resetErr := c.ResetFinalizer(t.Context())
+	if err := errors.Join(restoreErr, resetErr); err != nil || calls != 2 {
+		t.Errorf("got %d calls and the error %v, want 2 and none", calls, err)
 	}
 }
