@@ -71,7 +71,7 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 			printSnapshotHistoryImpact(con, m, req)
 		}
 	}
-	con.beforePrompt() // print the cluster's name; the single-member client does not
+	con.beforePrompt() // print the cluster's name
 	if err := con.confirm("replace the data of a node", func() (string, error) {
 		return fmt.Sprintf("Replace the state of %s's node with the snapshot %s? The node is stopped meanwhile. "+
 			"An incompatible block log is moved aside. The current state is moved aside too, or deleted if there is no "+
