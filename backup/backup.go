@@ -79,7 +79,7 @@ type writer struct {
 const timestampSlack = 2 * time.Second
 
 func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*writer, error) {
-	if err := r.format.checkRecipients(r.keys); err != nil {
+	if err := r.checkRecipients(); err != nil {
 		return nil, err
 	}
 	w := &writer{r: r, id: id, src: src, recentAfter: time.Now().Add(-timestampSlack).UnixNano()}

@@ -1,7 +1,9 @@
 package backup_test
 
 import (
+	"bytes"
 	"errors"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -229,7 +231,7 @@ func TestARecipientThatCouldRestoreNothingIsRefused(t *testing.T) {
 		"one more in the file": {alsoFor(), backup.Options{Identities: []age.Identity{identity, other}}, false, nil},
 		"unmarked, unchanged":  {alsoFor(offline), alsoFor(offline), true, nil},
 		"unmarked, repeated":   {alsoFor(offline), alsoFor(offline, offline), true, nil},
-		"unmarked, added":      {alsoFor(), alsoFor(offline), true, backup.ErrKey},
+		"unmarked, added":      {alsoFor(), alsoFor(offline), true, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &backuptest.Memory{}
@@ -243,12 +245,18 @@ func TestARecipientThatCouldRestoreNothingIsRefused(t *testing.T) {
 			}
 			src := backup.Source{Dir: dir, Meta: meta("a")}
 			commitBackup(t, r, "first", src)
+			var log bytes.Buffer
+			c.later.Log = slog.New(slog.NewTextHandler(&log, nil))
 			r = open(t, s, c.later)
 			if err := r.Ready(t.Context(), src.Meta.ChainID); !errors.Is(err, c.want) {
 				t.Errorf("Ready: got %v, want %v", err, c.want)
 			}
 			if _, err := all(t.Context(), r, "second", src); !errors.Is(err, c.want) {
 				t.Errorf("Backup: got %v, want %v", err, c.want)
+			}
+			warned := strings.Contains(log.String(), "a recipient was added")
+			if want := name == "unmarked, added"; warned != want {
+				t.Errorf("got the log %q, want a warning: %t", &log, want)
 			}
 			equal(t, tree(t, dir), restored(t, r, "first"))
 		})

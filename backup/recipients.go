@@ -85,24 +85,28 @@ func (h *headerReader) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 	return nil, age.ErrIncorrectIdentity
 }
 
-// checkRecipients returns ErrKey if one of the extra recipients was added after the repository's creation. In a
-// repository of an earlier release, which has no marks, it can only compare their number.
-func (f format) checkRecipients(k keys) error {
-	extra := k.extraMarks(f.id)
+// checkRecipients returns ErrKey if one of the extra recipients was added after the repository's creation. A repository
+// of an earlier release has no marks, so only their number can be compared. Its backups go on, with a warning: they
+// were accepted so far, and the members' key restores them.
+func (r *Repository) checkRecipients() error {
+	extra := r.keys.extraMarks(r.format.id)
 	if len(extra) == 0 {
 		return nil
 	}
 	var header headerReader
-	_, _ = age.Decrypt(bytes.NewReader(f.check), &header) // always fails; checkKeys has shown that the header is valid
+	// This always fails; checkKeys has shown that the header is valid.
+	_, _ = age.Decrypt(bytes.NewReader(r.format.check), &header)
 
-	added := len(extra) >= header.recipients // one of those is our own key
-	if len(header.marks) > 0 {
-		added = slices.ContainsFunc(extra, func(mark string) bool { return !slices.Contains(header.marks, mark) })
-	}
-	if !added {
+	const problem = "a recipient was added after the repository was created, so it could restore no backup"
+	const advice = "remove it from recipients, or use an empty store for a new repository"
+	if len(header.marks) == 0 {
+		if len(extra) >= header.recipients { // one of those is our own key
+			r.log.Warn(problem, "hint", advice)
+		}
 		return nil
 	}
-	return hint.With(
-		fmt.Errorf("%w: a recipient was added after the repository was created, so it could restore no backup", ErrKey),
-		"remove it from recipients, or use an empty store for a new repository")
+	if slices.ContainsFunc(extra, func(mark string) bool { return !slices.Contains(header.marks, mark) }) {
+		return hint.With(fmt.Errorf("%w: %s", ErrKey, problem), advice)
+	}
+	return nil
 }

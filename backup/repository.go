@@ -139,7 +139,7 @@ func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 // Ready checks that a backup can be stored, before a node is interrupted for it. The store must accept an object, and
 // must hold no backup of another chain (ErrChain). Every recipient must be able to restore the backup (ErrKey).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
-	if err := r.format.checkRecipients(r.keys); err != nil {
+	if err := r.checkRecipients(); err != nil {
 		return err
 	}
 	name := CheckAt + rand.Text()
