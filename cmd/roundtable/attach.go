@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api/client"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
@@ -255,7 +254,7 @@ func explainAttach(err error) error {
 
 // newSteps returns the attach steps for this machine and the home's manager. Call done afterward.
 func newSteps(con *console, home string) (steps *attach.Steps, done func(), err error) {
-	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	cl, err := socketClient(home)
 	if err != nil {
 		return nil, nil, err
 	}

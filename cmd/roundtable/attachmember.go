@@ -75,7 +75,7 @@ func stateOf(o wire.Overview) attach.State {
 			s.Fit, s.Lease.Fit = peer.ID, s.Lease.Fit || peer.ID == s.Lease.Holder
 		}
 		votes := peer.Suffrage == "voter"
-		if votes || peer.ID == o.Member { // a new member is about to become a voter
+		if votes || (peer.ID == o.Member && !peer.Nonvoter) { // a new member is about to become a voter
 			voters++
 		}
 		if peer.ID == o.Member {

@@ -150,7 +150,7 @@ func caKeyWarning(ctx context.Context, home string) []string {
 		return nil
 	}
 	var o wire.Overview
-	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	cl, err := socketClient(home)
 	if err == nil {
 		o, _ = cl.Overview(ctx) // without an answer, the line says that it is not known
 	}

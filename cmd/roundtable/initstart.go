@@ -19,7 +19,6 @@ import (
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/config"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/firststart"
@@ -133,12 +132,17 @@ func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	}
 }
 
+// socketClient returns a client that asks only a home's manager. Another member's overview would describe that member.
+func socketClient(home string) (*client.Client, error) {
+	return client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+}
+
 // localOverview fetches the overview from a home's manager, without falling back to other members.
 func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return wire.Overview{}, errors.New("its manager is not running")
 	}
-	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	cl, err := socketClient(home)
 	if err != nil {
 		return wire.Overview{}, err
 	}
@@ -153,7 +157,7 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return stop() // systemd may be about to restart the manager
 	}
-	cl, err := (target.Profile{Home: home}).Connect(client.Config{}, con.stdin, con.now)
+	cl, err := socketClient(home)
 	if err != nil {
 		return err
 	}

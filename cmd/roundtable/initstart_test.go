@@ -83,3 +83,34 @@ func TestTheSuggestedMemberIDIsUnused(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherMembersAnswerDoesNotMakeANewMemberReady(t *testing.T) {
+	peer := newFakeAPI(t)
+	peer.on("GET /cluster", wire.Overview{
+		Member: "m2", Members: []wire.Member{{ID: "m2", Role: wire.RoleWitness, Suffrage: "voter", Alive: true}},
+	})
+	home := homeWithPeer(t, peer)
+	writeFile(t, filepath.Join(home, "config.toml"), "[manager]\nid = \"m1\"\nwitness = true\n")
+	now := testNow
+	advance := func() time.Time {
+		now = now.Add(syncTimeout)
+		return now
+	}
+	quiet := &term.Printer{Writer: io.Discard, Now: time.Now}
+	o, err := awaitReady(t.Context(), &console{machine: machine{now: advance}, out: quiet, err: quiet}, home)
+	if err == nil || !strings.Contains(err.Error(), "api.sock") {
+		t.Errorf("got %v and the status of %q, want an error about the stopped manager's socket", err, o.Member)
+	}
+}
+
+func TestTheMajorityDoesNotNeedADemotedMember(t *testing.T) {
+	for demoted, want := range map[bool]bool{true: false, false: true} { // a new member is about to get its vote
+		o := wire.Overview{Member: "m2", Members: []wire.Member{
+			{ID: "m1", Node: "running", Suffrage: "voter", Alive: true},
+			{ID: "m2", Node: "running", Suffrage: "nonvoter", Alive: true, Nonvoter: demoted},
+		}}
+		if got := stateOf(o).Needed; got != want {
+			t.Errorf("demoted = %v: got needed = %v, want %v", demoted, got, want)
+		}
+	}
+}

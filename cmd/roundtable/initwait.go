@@ -12,7 +12,6 @@ import (
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/config"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/instance"
@@ -41,10 +40,11 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 	if c == nil {
 		return wire.Overview{}, err
 	}
-	cl, err := target.Profile{Home: home}.Connect(client.Config{}, con.stdin, con.now)
+	cl, err := socketClient(home)
 	if err != nil {
 		return wire.Overview{}, err
 	}
+	defer cl.Close()
 	display := con.err.Progress()
 	defer display.Clear()
 	head := uint32(0)
