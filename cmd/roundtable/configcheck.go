@@ -38,7 +38,7 @@ type configProblem struct {
 }
 
 func configCheckCommand() *cobra.Command {
-	return atHomeAsRoot(&cobra.Command{
+	cmd := local(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
 		Long: `Reads the home's config.toml, or FILE, as a manager does at startup, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
@@ -50,13 +50,15 @@ When run as root, it checks file permissions for the owner of the file's folder.
 nodeos' own options: a rollout tries those on a standby first.`,
 		Example: "roundtable config check\nroundtable config check /var/lib/roundtable/config.toml.new",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
-		file := filepath.Join(homeOf(cmd), "config.toml")
+		home := homeOf(cmd)
+		file := filepath.Join(home, "config.toml")
 		if len(args) == 1 {
 			file = args[0]
-			if con.environment.Pairs == nil {
-				con.environment = con.loadServiceEnvironment(filepath.Dir(file))
+			if con.isServiceHome(filepath.Dir(file)) {
+				home = filepath.Dir(file)
 			}
 		}
+		con.environment = con.loadServiceEnvironment(home)
 		if err := checkHomeLink(filepath.Dir(file)); err != nil {
 			return err
 		}
@@ -66,6 +68,8 @@ nodeos' own options: a rollout tries those on a standby first.`,
 		}
 		return checkConfig(cmd.Context(), con, filepath.Join(dir, filepath.Base(file)))
 	})
+	addHomeFlag(cmd)
+	return cmd
 }
 
 func checkConfig(ctx context.Context, con *console, file string) error {

@@ -257,3 +257,31 @@ func TestAHomeThatIsADanglingLinkIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestConfigCheckOfAFileUsesTheEnvironmentOfItsInstance(t *testing.T) {
+	for _, broken := range []instance.Name{instance.Default, "testnet"} {
+		t.Run(broken.String(), func(t *testing.T) {
+			t.Setenv("ROUNDTABLE_MANAGER_LOG_LEVEL", "info") // undoes the command's changes afterward
+			t.Setenv("UNRELATED", "")
+			h := newSharedHost(t)
+			h.install(instance.Default, witnessConfig)
+			file := filepath.Join(h.install("testnet", witnessConfig), "config.toml")
+			writeFile(t, filepath.Join(h.root, instance.Default.EnvironmentFile()), "UNRELATED=1\n")
+			writeFile(t, filepath.Join(h.root, broken.EnvironmentFile()), "ROUNDTABLE_MANAGER_LOG_LEVEL=loud\n")
+			code, out, errs := h.run("config check " + file)
+			if want := broken == instance.Default; (code == exit.OK) != want {
+				t.Errorf("got exit code %d and %q, want valid = %v", code, out+errs, want)
+			}
+		})
+	}
+}
+
+func TestConfigCheckOfACandidateNamesAnUnreadableEnvironment(t *testing.T) {
+	h := newSharedHost(t)
+	h.install(instance.Default, witnessConfig)
+	must(t, os.MkdirAll(filepath.Join(h.root, instance.Default.EnvironmentFile()), 0o700)) // a folder cannot be read
+	file := writeFile(t, filepath.Join(t.TempDir(), "config.toml"), witnessConfig)
+	if _, out, errs := h.run("config check " + file); !strings.Contains(out, "not checked: the service's environment") {
+		t.Errorf("got %q, want a note that the environment file was not checked", out+errs)
+	}
+}

@@ -116,11 +116,15 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 
 // atHomeAsRoot is like atHome, but keeps root privileges until the command calls becomeOwner.
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
-	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
+	addHomeFlag(cmd)
 	return local(cmd, func(cmd *cobra.Command, args []string, con *console) error {
 		con.environment = con.loadServiceEnvironment(homeOf(cmd))
 		return f(cmd, args, con)
 	})
+}
+
+func addHomeFlag(cmd *cobra.Command) {
+	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 }
 
 func homeOf(cmd *cobra.Command) string {

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
 )
 
@@ -28,4 +29,13 @@ func (m machine) loadServiceEnvironment(home string) doctor.Environment {
 	// If a variable is set twice, the last value wins.
 	env.Pairs = slices.DeleteFunc(env.Pairs, func(pair string) bool { return !slices.Contains(os.Environ(), pair) })
 	return env
+}
+
+// isServiceHome reports whether dir is the home of an instance that is in use or has variables. On error it returns
+// false, and the caller uses the environment of the selected home.
+func (m machine) isServiceHome(dir string) bool {
+	installed, _ := instance.List(m.root)
+	inUse := slices.ContainsFunc(installed, func(i instance.Installed) bool { return fsutil.SamePath(i.Home, dir) })
+	pairs, _ := instance.Environment(m.root, dir)
+	return inUse || pairs != nil
 }

@@ -38,7 +38,7 @@ the cluster's gossip key, unless TLS is off. It never contains this member's ide
 or a block-signing or BLS key.`,
 		Example: copySettingsExample,
 	}
-	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
+	addHomeFlag(cmd)
 	groups := cmd.Flags().StringSlice("only", nil, "export only these `GROUPS`, such as notifications")
 	completeFlag(cmd, "only", oneOf(sharedconf.Groups()...))
 	return interactive(cmd, func(cmd *cobra.Command, _ []string, con *console) error {
