@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"syscall"
 
@@ -12,8 +13,10 @@ import (
 
 // checkManagerPorts refuses a port on which the new manager could not listen.
 func checkManagerPorts(ctx context.Context, o setup.Options) error {
-	for _, port := range []struct{ flag, address string }{{"--api", o.API}, {"--raft", o.Raft}, {"--gossip", o.Gossip}} {
-		l, err := new(net.ListenConfig).Listen(ctx, "tcp", port.address)
+	for _, port := range []struct{ flag, network, address string }{
+		{"--api", "tcp", o.API}, {"--raft", "tcp", o.Raft}, {"--gossip", "tcp", o.Gossip}, {"--gossip", "udp", o.Gossip},
+	} {
+		l, err := listenOn(ctx, port.network, port.address)
 		if err == nil {
 			l.Close()
 		} else if errors.Is(err, syscall.EADDRINUSE) {
@@ -22,4 +25,11 @@ func checkManagerPorts(ctx context.Context, o setup.Options) error {
 		}
 	}
 	return nil
+}
+
+func listenOn(ctx context.Context, network, address string) (io.Closer, error) {
+	if network == "udp" {
+		return new(net.ListenConfig).ListenPacket(ctx, network, address)
+	}
+	return new(net.ListenConfig).Listen(ctx, network, address)
 }
