@@ -19,6 +19,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/feature/excuse"
+	"roundtable/internal/lib/fsutil"
 )
 
 // errDrill is returned by a drill that ran and found a problem.
@@ -233,7 +234,8 @@ func checkReportFile(flag, file, dir string) error {
 
 // willBeCreated reports whether creating dir, which may be "", also creates folder.
 func willBeCreated(folder, dir string) bool {
-	below, err := filepath.Rel(folder, dir)
+	current, _ := os.Getwd() // if it is unknown, relative paths stay relative
+	below, err := filepath.Rel(fsutil.Resolve(fsutil.Under(current, folder)), fsutil.Resolve(fsutil.Under(current, dir)))
 	return dir != "" && err == nil && filepath.IsLocal(below)
 }
 

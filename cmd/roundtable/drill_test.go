@@ -83,3 +83,13 @@ func TestASoakNamesItsOwnFolders(t *testing.T) {
 		}
 	}
 }
+
+func TestAReportMayBeInTheDrillsFolderHoweverThatIsWritten(t *testing.T) {
+	parent := t.TempDir()
+	t.Chdir(parent)
+	for file, dir := range map[string]string{parent + "/out/r.json": "out", "out/r.json": parent + "/out"} {
+		if err := checkReportFile("--json", file, dir); err != nil {
+			t.Errorf("--json %s --dir %s: got %v, want no error", file, dir, err)
+		}
+	}
+}
