@@ -95,10 +95,7 @@ func (b *backups) runTrial(
 	if err != nil {
 		return "", err
 	}
-	program.Args = withFilesInHome(b.cfg().Manager.Home, program.Args)
-	if snapshot != "" {
-		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis together with a snapshot
-	}
+	program.Args, _ = splitOneOffs(program.Args) // the backup is all that the trial node starts from
 	limit := b.cfg().Backup.TrialLimit.D()
 	size := nodedata.SizeOf(dir)
 	bounded, cancel := hang.WithTimeout(ctx, limit, context.DeadlineExceeded, func() time.Duration {

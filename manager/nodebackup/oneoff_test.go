@@ -2,9 +2,11 @@ package nodebackup
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"roundtable/fsm"
 	"roundtable/node"
 )
 
@@ -75,5 +77,23 @@ func TestABusyNodeUsesUpNoAttemptToReplay(t *testing.T) {
 	}
 	if got := *s.dirty.Load(); got != before {
 		t.Errorf("got %+v, want %+v", got, before)
+	}
+}
+
+// The node itself starts without a genesis file that is gone.
+func TestATestRestoreOfDataOmitsOneOffOptions(t *testing.T) {
+	t.Parallel()
+	r, made, _ := backedUp(t)
+	r.runner.backups.chosenProgram = func() (node.Program, error) {
+		p, err := r.updater.Chosen()
+		p.Args, _ = splitOneOffs(p.Args)
+		p.Args = append(p.Args, optGenesis, filepath.Join(t.TempDir(), "gone.json"))
+		return p, err
+	}
+	check := task(2, fsm.KindVerify, fsm.CopiesData, dataID)
+	check.Trial = true
+	check.Record.Of = made
+	if _, err := r.runner.Check(t.Context(), check, quiet); err != nil {
+		t.Errorf("got %v, want a sound backup to pass", err)
 	}
 }
