@@ -27,6 +27,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
@@ -359,4 +360,17 @@ func TestADefectIsNotDownloadedForever(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnArchiveIsUnpackedOnADiskThatReportsNoSize(t *testing.T) {
+	t.Parallel()
+	r := fetcher(t, 0)
+	r.setFree(func(string) (uint64, error) { return 0, fsutil.ErrUnknownSpace })
+	state := noise(1 << 10)
+	archive := files.Write(t, filepath.Join(t.TempDir(), "chain.tar"), string(chainOf(t, state)))
+	dir, err := unpackArchive(t, r, config.Bootstrap{Archive: archive})
+	if err != nil {
+		t.Fatalf("got %v, want the archive unpacked", err)
+	}
+	wantState(t, dir, state)
 }

@@ -228,6 +228,9 @@ func (d diskSpace) diskAdvice() string {
 // available returns how many bytes may be written into a folder while enough space stays free.
 func (d diskSpace) available(dir string) (int64, error) {
 	free, err := d.free(dir)
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // see checkDisk
+		return maxBytes, nil
+	}
 	return int64(min(free, maxBytes)) - max(minFreeBytes, d.reserve(dir)), err
 }
 
