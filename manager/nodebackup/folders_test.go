@@ -165,3 +165,25 @@ func TestALinkToAnEmptyFolderHasNoFiles(t *testing.T) {
 		}
 	}
 }
+
+// An archive from a host with the same layout has empty folders that the node has too, and that a swap leaves in place.
+func TestAnEmptyFolderInNewDataDoesNotCollideWithTheNodes(t *testing.T) {
+	t.Parallel()
+	for _, folder := range []string{"lost+found", "retained"} {
+		t.Run(folder, func(t *testing.T) {
+			d := newDataFolder(t, "--blocks-retained-dir", "retained")
+			d.put("blocks/blocks.log", "old")
+			d.put("restore/x/blocks/blocks.log", "new")
+			d.must(os.MkdirAll(d.paths.Data("blocks", folder), 0o755))
+			d.must(os.MkdirAll(d.paths.Data("restore/x/blocks", folder), 0o755))
+			d.must(d.data.Replace(7, "x", d.paths.Data(nodedata.StagingFolder, "x"), "", ""))
+			if got := files.Read(t, d.paths.Data("blocks/blocks.log")); got != "new" {
+				t.Errorf("got the log %q, want the new one", got)
+			}
+			d.must(d.data.PutBack())
+			if got := files.Read(t, d.paths.Data("blocks/blocks.log")); got != "old" {
+				t.Errorf("after a rollback: got the log %q, want the old one", got)
+			}
+		})
+	}
+}

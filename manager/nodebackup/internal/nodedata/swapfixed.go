@@ -188,7 +188,12 @@ func (m *Mover) fillFixed(name string) error {
 		return err
 	}
 	for _, entry := range list {
-		err := m.move(filepath.Join(staging, entry), filepath.Join(dir, entry))
+		from := filepath.Join(staging, entry)
+		to := filepath.Join(dir, entry)
+		if Exists(to) && len(filesIn(from)) == 0 {
+			continue // an empty folder that the node has too, such as lost+found
+		}
+		err := m.move(from, to)
 		if errors.Is(err, syscall.EXDEV) {
 			err = backup.Image(context.Background(), backup.Source{Dir: staging, Files: []string{entry}}, dir, nil)
 			m.step("copy " + entry)
