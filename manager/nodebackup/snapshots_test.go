@@ -212,3 +212,16 @@ func TestALateSnapshotIsExpectedAtTheHeadAfterPreHook(t *testing.T) {
 		t.Errorf("got a request at block %d, want %d or later", got, afterHook)
 	}
 }
+
+func TestASnapshotBehindASymlinkIsKeptAsAFile(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	link := d.paths.Data("given", fmt.Sprintf("snapshot-%08x%056d.bin", 50, 0))
+	d.put("given/download.bin", "state")
+	d.must(os.Symlink("download.bin", link))
+	d.must(d.data.KeepSnapshot(link, "ours"))
+	got, err := os.ReadFile(filepath.Join(d.paths.LocalFolder(), filepath.Base(link)))
+	if err != nil || string(got) != "state" {
+		t.Errorf("got the local snapshot %q (%v), want the content of the link's target", got, err)
+	}
+}

@@ -8,7 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/cluster/control/operations"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
 	"roundtable/test/files"
 	"roundtable/test/noderig"
 )
@@ -110,5 +112,21 @@ func TestUpgradeSnapshotsExpire(t *testing.T) {
 		if got := nodedata.Subfolders(runner.paths.UpgradeFolder()); !slices.Equal(got, strings.Fields(step.left)) {
 			t.Errorf("from %s to %s: %q are left, want %s", step.from, step.to, got, step.left)
 		}
+	}
+}
+
+// The bootstrap's snapshot is deleted as soon as the new version has made one of its own.
+func TestARollbackFindsTheKeptSnapshotOfABootstrap(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	made := r.snapshotElsewhere()
+	boot := r.runner.paths.BootSnapshot()
+	files.Write(t, boot, files.Read(t, made))
+	order := operations.UpgradeSnapshot{From: "v1.0.0", To: "v2.0.0", Existing: true}
+	kept := noderig.Must[node.SnapshotFile](t)(r.runner.KeepForUpgrade(t.Context(), order))
+	r.makeLocalSnapshot()
+	got := r.survey().snapshots()
+	if !slices.ContainsFunc(got, func(f node.SnapshotFile) bool { return f.Path == kept.Path }) {
+		t.Errorf("got %v to rebuild from, want %s among them", got, kept.Path)
 	}
 }

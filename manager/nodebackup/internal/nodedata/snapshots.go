@@ -14,6 +14,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -180,7 +181,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 			return err
 		}
 		var foreign []string
-		if Exists(m.paths.UpgradeFolder()) {
+		if err == nil && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
 			foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
 		}
 		for _, f := range m.paths.LocalSnapshots() {
@@ -196,7 +197,7 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 		}
 	}
 	to := filepath.Join(dir, filepath.Base(path))
-	if err := os.Link(path, to); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Link(nodedirs.Resolve(path), to); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return errors.Join(m.sync(dir), m.sync(filepath.Dir(dir)))
@@ -208,6 +209,9 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)
 	link := filepath.Join(dir, filepath.Base(path))
+	if _, id := snapshotfile.Block(path); id != "" && SnapshotID(path) == "" { // a rollback finds only nodeos' names
+		link = filepath.Join(dir, "snapshot-"+id+".bin")
+	}
 	for _, needed := range []string{to, from} { // neither folder may expire during the switch
 		_ = os.Chtimes(filepath.Join(m.paths.UpgradeFolder(), needed), time.Time{}, time.Now().Add(-time.Second))
 	}
