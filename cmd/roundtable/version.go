@@ -64,14 +64,20 @@ type versionReport struct {
 
 func versionCommand() *cobra.Command {
 	clientOnly := false
-	cmd := remote(&cobra.Command{
+	cmd := local(withConnection(&cobra.Command{
 		Use: "version", Short: "Show client and manager versions", Args: cobra.NoArgs,
 		Long: `Shows the version of this program and of the manager that answers. Succeeds even if no manager is
 reachable.`,
 		Example: "roundtable version\nroundtable version --client",
-	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+	}), func(cmd *cobra.Command, _ []string, con *console) (err error) {
 		v := versionReport{Client: wire.Version{Version: version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}
+		var cl *client.Client
 		if !clientOnly {
+			cl, err = connect(cmd, client.Config{Notify: printNotices(con.err)})
+			if err != nil {
+				return err
+			}
+			defer cl.Close()
 			ctx, cancel := context.WithTimeout(cmd.Context(), versionTimeout)
 			defer cancel()
 			if server, err := cl.Version(ctx); err != nil {

@@ -57,3 +57,10 @@ func TestInstalledVersion(t *testing.T) {
 		t.Errorf("want %s: %v\n%s", want, err, out)
 	}
 }
+
+func TestClientVersionNeedsNoUsableConnection(t *testing.T) {
+	code, out, errs := command("version", "--client", "--server", "https://127.0.0.1:1", "--ca", "/nowhere")
+	if code != 0 || !strings.HasPrefix(out, "client ") {
+		t.Errorf("got exit %d and %q, want 0 and the client's version", code, out+errs)
+	}
+}
