@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -93,6 +94,10 @@ func machineReadableFormat(cmd *cobra.Command, args []string, rejected bool) str
 	return format
 }
 
+// notAStringInYAML11 matches the strings that YAML 1.1 parsers, such as Ansible's, read as a boolean or a number in
+// base 60 unless they are quoted.
+var notAStringInYAML11 = regexp.MustCompile(`(?i)^(yes|no|on|off|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?)$`)
+
 // toYAML converts JSON to block-style YAML, keeping the order of keys.
 func toYAML(raw []byte) ([]byte, error) {
 	var doc yaml.Node
@@ -101,7 +106,9 @@ func toYAML(raw []byte) ([]byte, error) {
 	}
 	var clearStyle func(n *yaml.Node)
 	clearStyle = func(n *yaml.Node) {
-		n.Style = 0
+		if !notAStringInYAML11.MatchString(n.Value) {
+			n.Style = 0
+		}
 		for _, c := range n.Content {
 			clearStyle(c)
 		}

@@ -108,3 +108,13 @@ func TestAnErrorJoinsTheResult(t *testing.T) {
 		}
 	}
 }
+
+// Ansible and Python read YAML 1.1, in which these strings are booleans and numbers unless they are quoted.
+func TestYAMLQuotesWhatOlderParsersConvert(t *testing.T) {
+	for _, value := range []string{"off", "on", "yes", "No", "12:30", "3:30:00.5"} {
+		got, err := toYAML([]byte(`{"state":"` + value + `"}`))
+		if want := `state: "` + value + "\"\n"; err != nil || string(got) != want {
+			t.Errorf("got %q and error %v, want %q", got, err, want)
+		}
+	}
+}
