@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/internal/feature/downtime"
 )
@@ -24,11 +25,24 @@ func bindWithDowntime[R any](
 			return started, err
 		}
 		con.err.Line("%s", refusal.Message)
-		if err := con.confirm("stop that node", func() (string, error) { return "Continue?", nil }); err != nil {
+		if err := confirmDowntime(ctx, con); err != nil {
 			return started, err
 		}
 		*accept = true
 		return send(ctx, *req, opts...)
+	}
+}
+
+// confirmDowntime asks whether to stop the node. It gives up when ctx is done, because the command catches Ctrl-C, and
+// a read from the terminal cannot be interrupted.
+func confirmDowntime(ctx context.Context, con *console) error {
+	answered := make(chan error, 1)
+	go func() { answered <- con.confirm("stop that node", func() (string, error) { return "Continue?", nil }) }()
+	select {
+	case err := <-answered:
+		return err
+	case <-ctx.Done():
+		return exit.New(exit.Failed, "nothing was changed", "")
 	}
 }
 

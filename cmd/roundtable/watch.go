@@ -116,6 +116,9 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 		defer stop()
 	}
 	if err := awaitFirstStatus(ctx, w); err != nil {
+		if o.once {
+			return exit.New(nagios["unknown"].code, "interrupted before the node answered", "")
+		}
 		return nil // Ctrl-C is the normal way to exit
 	}
 	if o.once {
