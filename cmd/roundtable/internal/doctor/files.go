@@ -43,7 +43,8 @@ func (e *exam) filesToRead() []string {
 	c := e.cfg
 	files := []string{ // settings tagged as secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
-		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook,
+		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook, c.Upgrade.TokenFile, c.TLS.CAKey,
+		c.Notify.HeartbeatFile, c.Backup.PreHook, c.Backup.PostHook, c.Backup.VolumeDriver,
 	}
 	others := []string{
 		c.TLS.CA, c.TLS.Cert, c.Jobs.Dir, c.Node.ConfigTemplate, c.Reader.Cert,
