@@ -79,3 +79,14 @@ func TestDoctorMissesASecondCopyOfTheCAKey(t *testing.T) {
 		p.expect(doctor.Missing, "ca key", want)
 	}
 }
+
+func TestDoctorMissesAnExpiredPrometheusToken(t *testing.T) {
+	p := newPatient(t)
+	manager := p.run(func(*wire.Overview) {})
+	expired := wire.Token{Name: "prometheus", Expires: "2020-01-01T00:00:00.000Z"}
+	manager.on("GET /cluster/tokens", []wire.Token{expired})
+	p.expect(doctor.Missing, "prometheus", "no valid token")
+
+	manager.on("GET /cluster/tokens", []wire.Token{expired, {Name: "prometheus", Expires: "2999-01-01T00:00:00.000Z"}})
+	p.expect(doctor.OK, "prometheus", "it has a token")
+}

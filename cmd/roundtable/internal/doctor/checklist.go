@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
@@ -135,13 +136,17 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	l := e.checkFor("prometheus", "")
 	tokens, err := e.manager.Tokens(ctx)
 	named := func(t wire.Token) bool { return strings.Contains(strings.ToLower(t.Name), "prometheus") }
+	tokens = slices.DeleteFunc(tokens, func(t wire.Token) bool {
+		expires, err := time.Parse(time.RFC3339, t.Expires) // empty if it never expires
+		return err == nil && !expires.After(e.Host.Now())
+	})
 	switch {
 	case err != nil:
 		l.unknown("the cluster's tokens cannot be listed: %v", err)
 	case slices.ContainsFunc(tokens, named):
 		l.ok("it has a token; its targets page shows whether it can reach the members")
 	default:
-		l.missing("roundtable token create prometheus --role read", `no token has "prometheus" in its name`)
+		l.missing("roundtable token create prometheus --role read", `no valid token has "prometheus" in its name`)
 	}
 }
 
