@@ -126,6 +126,10 @@ func TestOutcomes(t *testing.T) {
 		"torn line": {
 			input: slices.Concat(good[:len(good)-11], run(7, 10)), blocks: 11, warning: "line 36: nodeos was killed",
 		},
+		"line torn twice": {
+			input:  slices.Concat(good[:len(good)-11], run(7, 10)[:20], run(7, 10)),
+			blocks: 11, warning: "line 36: nodeos was killed",
+		},
 		"joined lines": {
 			input: bytes.Replace(good, []byte("\nDMLOG ACCEPTED"), []byte("DMLOG ACCEPTED"), 1), error: "line 7: ",
 		},

@@ -109,8 +109,8 @@ type tornLine struct {
 // strip removes a torn line from the start of line. No deep-mind field can contain linePrefix.
 func (t *tornLine) strip(line []byte, number int64) []byte {
 	if isDeepMind(line) {
-		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {
-			line = line[1+i:]
+		if bytes.Contains(line[1:], []byte(linePrefix)) { // much faster than LastIndex on a long line
+			line = line[bytes.LastIndex(line, []byte(linePrefix)):]
 			*t = tornLine{number: number}
 		}
 	}
