@@ -91,3 +91,21 @@ func TestEachABIIsWrittenOnce(t *testing.T) {
 		t.Errorf("got %+v", failure)
 	}
 }
+
+func TestUnreadableABIsAreNotTakenForDamage(t *testing.T) {
+	f := newFixture(t)
+	f.piece(f.chain.Run(2, 3))
+	f.start(0)
+	f.awaitBlock(3)
+	f.stop()
+	path := f.folder.path("abis-a")
+	f.must(os.Rename(path, path+".good"))
+	f.must(os.Symlink(path, path)) // unlike a lack of permission, a loop also stops root
+	f.write(f.chain.Blocks(4, 5))
+	f.start(0)
+	if hint := f.awaitFailure().Hint; !strings.Contains(hint, "tries again") {
+		t.Fatalf("got the hint %q, want one that says that the reader tries again", hint)
+	}
+	f.must(os.Rename(path+".good", path))
+	f.expect([2]uint32{2, 5})
+}

@@ -134,6 +134,9 @@ func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
 		newest = state
 	}
 	decoder, err := newest.decoder(abis)
+	if _, isIO := errors.AsType[*fs.PathError](err); isIO && !errors.Is(err, fs.ErrNotExist) {
+		return position{}, nil, err // the ABIs may be intact
+	}
 	if err != nil {
 		return position{}, nil, badCheckpoint(newest.path, err)
 	}
