@@ -2,6 +2,7 @@ package follow
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,9 +10,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/node/reader/internal/dmlogtest"
 	"roundtable/node/reader/internal/readertest"
 )
 
@@ -90,6 +94,41 @@ func TestWritesACheckpointWhenIdle(t *testing.T) {
 		_, backlog, err := f.folder.Measure()
 		return err == nil && backlog == 0
 	})
+}
+
+func TestKeepsTheLinesAfterTheStopBlockWhenIdle(t *testing.T) {
+	f := newFixture(t)
+	f.piece(f.chain.Run(2, 8))
+	f.create(0)
+	f.cfg.Stop = 5
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), idleCheckpointDelay+time.Second)
+		defer cancel()
+		s := &session{Follower: f.Follower, changes: &watcher{}} // inotify would stop the bubble's clock
+		if err := s.run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	if got, want := f.folder.checkpointPosition().Offset, int64(len(f.chain.Run(2, 5))); got != want {
+		t.Errorf("the checkpoint is at byte %d, want %d, the end of the stop block", got, want)
+	}
+}
+
+func TestFreesTheOutputOfANodeosThatKeepsCrashing(t *testing.T) {
+	f := newFixture(t)
+	f.piece(f.chain.Run(2, 5))
+	for range 4 {
+		f.piece(dmlogtest.Start(5), []byte("DMLOG START_BLOCK 6\n"))
+	}
+	f.start(1)
+	f.await("an empty backlog", func() bool { return f.Status().Backlog == 0 })
+	f.stop()
+	if got, err := f.folder.pieces(); err != nil || !slices.Equal(got, []uint64{5}) {
+		t.Errorf("got the pieces %v, %v; want only 5", got, err)
+	}
+	f.write(f.chain.Blocks(6, 7))
+	f.start(1)
+	f.expect([2]uint32{2, 7})
 }
 
 func TestKilledNodeos(t *testing.T) {

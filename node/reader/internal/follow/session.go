@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -165,7 +166,7 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	s.unsaved += size
 	s.midBlock = b == nil
 	if b == nil {
-		return nil
+		return s.freeEarlierStarts(line)
 	}
 	s.blocks.Add(1)
 	s.reached.Store(new(end))
@@ -181,6 +182,17 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	return ctx.Err() // stop only between blocks, where a checkpoint is possible
 }
 
+// freeEarlierStarts makes a checkpoint at the end of an ABI dump if enough input precedes its piece. Otherwise a nodeos
+// that keeps crashing before its first block would fill the disk with dumps.
+func (s *session) freeEarlierStarts(line []byte) error {
+	earlier := s.unsaved - s.at.Offset
+	if earlier < s.cfg.CheckpointBytes || !bytes.HasPrefix(line, []byte("DMLOG ABIDUMP END")) {
+		return nil
+	}
+	s.midBlock = false
+	return s.checkpoint()
+}
+
 // idle waits for more input once all of it has been read.
 func (s *session) idle(ctx context.Context) (err error) {
 	if s.idleAt != s.at || s.idleFrom.IsZero() {
@@ -190,7 +202,7 @@ func (s *session) idle(ctx context.Context) (err error) {
 	}
 	if s.failure.Load() != nil {
 		err = s.confirmRecovery()
-	} else if time.Since(s.idleFrom) >= idleCheckpointDelay {
+	} else if time.Since(s.idleFrom) >= idleCheckpointDelay && !s.pastStop {
 		err = s.checkpoint()
 	}
 	if err != nil {
