@@ -39,8 +39,10 @@ func (c *Cluster) watchProgress() {
 	stuck := false
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
 		var overdue uint64
-		now := time.Now()
-		progress.observe(c.raft.AppliedIndex(), c.highestApplied(), now)
+		own := c.raft.AppliedIndex()
+		highest := c.highestApplied()
+		now := time.Now() // read last, so that a wait for the indexes does not count as time to catch up
+		progress.observe(own, highest, now)
 		if progress.lagging(now) && !c.IsLeader() {
 			overdue = progress.target
 		}
