@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"roundtable/internal/lib/backoff"
@@ -73,6 +74,9 @@ func New(cfg Config) *Client {
 		}
 		if Origin(req.URL) != c.Origin {
 			req.Header.Del("Authorization") // net/http would still send it to a subdomain or another port
+		}
+		if first := via[0].URL; req.URL.User == nil && Origin(req.URL) == Origin(first) {
+			req.URL.User = first.User // net/http keeps it only if the redirect is relative
 		}
 		if Origin(req.URL) != Origin(last) {
 			req.Header.Del("Referer") // it includes the query, which may hold a signature
@@ -228,6 +232,8 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 			"%s does not answer with TLS", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
+	case strings.HasPrefix(err.Error(), "failed to parse Location header"): // it quotes the target with its secrets
+		return NewProblem(ErrSource, "use the final URL", "%s redirects to a malformed URL", name)
 	case name == urlmask.Hidden: // what was parsed as the host and port may be part of a credential
 		return NewProblem(ErrConnection,
 			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",

@@ -194,6 +194,10 @@ func (f *fetch) try(ctx context.Context) error {
 		if !ok || from != have || sizeChanged {
 			return f.restartAfterMismatch("the server sent a different range than was requested")
 		}
+		if tag := resp.Header.Get("ETag"); n.ETag != "" && tag != "" && tag != n.ETag { // some servers ignore If-Range
+			return f.restartAfterMismatch("the file has changed on the server")
+		}
+		n.Size = max(n.Size, total)
 		f.resumed = true
 	default:
 		have = 0

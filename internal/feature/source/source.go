@@ -78,8 +78,7 @@ func (s Source) String() string {
 	return s.path
 }
 
-// anyURL also matches the target of a redirect, which net/http quotes if it is malformed.
-var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]|Location header ".*`)
+var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]`)
 
 // maskURLs replaces every URL in a download error with name, and appends the error's hint.
 func maskURLs(err error, name string) error {
