@@ -72,3 +72,19 @@ func TestAnActionIsNeverFolded(t *testing.T) {
 		}
 	}
 }
+
+func TestFoldKeepsTheConsequenceOfARepeatedOutage(t *testing.T) {
+	const advice = "roundtable restart m2"
+	groups := Fold([]wire.Alert{
+		{Code: "no_leader", Severity: wire.Critical, Member: "m1"},
+		{Code: "no_leader", Severity: wire.Critical, Member: "m2", Hint: advice},
+		{Code: "member_down", Severity: wire.Warning, Member: "m2", Hint: advice},
+	})
+	shown := len(groups)
+	for _, g := range groups {
+		shown += len(g.Consequences)
+	}
+	if shown != 3 {
+		t.Errorf("got %d alerts in %+v, want all 3", shown, groups)
+	}
+}

@@ -47,20 +47,25 @@ func NeedsAction(a wire.Alert) bool {
 func Roots(alerts []wire.Alert) []int {
 	roots := make([]int, len(alerts))
 	for i := range alerts {
-		roots[i] = i
-		if own := alerts[i]; Of(own.Code).Outage { // several members may report the same outage
-			same := func(a wire.Alert) bool { return a.Code == own.Code && a.Severity == own.Severity }
-			roots[i] = slices.IndexFunc(alerts, same)
-		}
+		roots[i] = firstReport(alerts, i)
 		for range alerts { // bounds the chain of causes
 			next := slices.IndexFunc(alerts, func(a wire.Alert) bool { return Covers(a, alerts[roots[i]]) })
 			if next < 0 {
 				break
 			}
-			roots[i] = next
+			roots[i] = firstReport(alerts, next)
 		}
 	}
 	return roots
+}
+
+// firstReport returns i, or the index of the first alert about the same outage, which several members may report.
+func firstReport(alerts []wire.Alert, i int) int {
+	own := alerts[i]
+	if !Of(own.Code).Outage {
+		return i
+	}
+	return slices.IndexFunc(alerts, func(a wire.Alert) bool { return a.Code == own.Code && a.Severity == own.Severity })
 }
 
 // Group is a cause with its consequences.
