@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"roundtable/textfile"
@@ -26,10 +27,15 @@ var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
 // that home. root is the file system's root.
 func Environment(root, home string) ([]string, error) {
 	home = ServiceHome(root, home)
-	name := Of(filepath.Join("/", strings.TrimPrefix(home, root)))
-	if filepath.Join(root, name.ConfiguredHome(filepath.Join(root, "etc"))) != home {
+	listed, _ := listNames(root) // if they cannot be listed, the home's path still names one
+	names := append([]Name{Of(filepath.Join("/", strings.TrimPrefix(home, root)))}, listed...)
+	i := slices.IndexFunc(names, func(n Name) bool {
+		return filepath.Join(root, n.ConfiguredHome(filepath.Join(root, "etc"))) == home
+	})
+	if i < 0 {
 		return nil, nil
 	}
+	name := names[i]
 	text, err := textfile.Read(filepath.Join(root, name.EnvironmentFile()))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -61,3 +61,16 @@ func TestAHomeIsKnownByAnyOfItsPaths(t *testing.T) {
 		t.Errorf("got %q and %v, want the environment of the instance", got, err)
 	}
 }
+
+func TestEnvironmentOfANamedInstanceWithAMovedHome(t *testing.T) {
+	root := t.TempDir()
+	name := Name("test")
+	files.Mkdir(t, root, name.Home())
+	files.Write(t, filepath.Join(root, name.EnvironmentFile()), "OF=test")
+	files.Write(t, filepath.Join(root, "etc", name.DropInDir(), "override.conf"),
+		"[Service]\nExecStart=\nExecStart=/usr/bin/roundtable run --home /srv/%i\n")
+	want := []string{"OF=test"}
+	if got, err := Environment(root, filepath.Join(root, "srv/test")); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
