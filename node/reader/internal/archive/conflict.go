@@ -140,6 +140,9 @@ func (a *Archive) readBlockFile(ctx context.Context, name string) (*block.Block,
 
 // checkBlockFile is like readBlockFile, but takes the result of a download.
 func (a *Archive) checkBlockFile(name string, data []byte, err error) (found *block.Block, _ error) {
+	if dbin.IsBad(err) {
+		return nil, a.recordConflict(name, err)
+	}
 	if err == nil {
 		for b, err := range dbin.Blocks(bytes.NewReader(data)) {
 			if err != nil {

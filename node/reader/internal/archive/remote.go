@@ -138,6 +138,8 @@ func (r *remote) close() {
 	}
 }
 
+// get downloads a file. One that the store cannot deliver, because it is too big or in an archive tier, may still be
+// intact. It gets dbin.ErrFormat, so that it becomes a conflict and holds up no other file.
 func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 	s, err := r.store(ctx)
 	if err != nil {
@@ -145,13 +147,7 @@ func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 	}
 	data, err := s.Get(ctx, name)
 	r.reopenOnAccessError(err)
-	return data, err
-}
-
-// bundle returns the contents of the bundle containing a block.
-func (r *remote) bundle(ctx context.Context, number uint32) ([]byte, error) {
-	data, err := r.get(ctx, bundleName(number))
-	if errors.Is(err, store.TooBig) {
+	if errors.Is(err, store.TooBig) || errors.Is(err, backup.ErrUnreadable) {
 		err = fmt.Errorf("%w: %w", dbin.ErrFormat, err)
 	}
 	return data, err

@@ -178,7 +178,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, bundleHe
 		return nil, bundleHeaders{}, known.err
 	}
 	var headers []block.Header
-	data, err := a.remote.bundle(ctx, number)
+	data, err := a.remote.get(ctx, bundleName(number))
 	if errors.Is(err, backup.ErrNotFound) && expected {
 		a.survey.missingBlock.Store(max(number, block.First))
 		a.mu.Lock() // parallel uploads may get here together

@@ -185,7 +185,7 @@ func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decode
 	data, err := os.ReadFile(a.spool.path(base))
 	stored := errors.Is(err, fs.ErrNotExist)
 	if stored {
-		data, err = a.remote.bundle(ctx, base)
+		data, err = a.remote.get(ctx, bundleName(base))
 	}
 	if err == nil {
 		err = into.fill(d.Bundle(bytes.NewReader(data), base))
