@@ -198,7 +198,13 @@ func (a *Archive) checkBacklog() (farBehind bool) {
 	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // without a final block, uploads may be on hold
 		blocks = max(blocks, len(a.pendingUploads()))
 	}
-	if blocks > maxWaitingBlocks || len(a.spool.bundles)-len(a.conflicts) > maxWaitingBundles {
+	bundles := 0
+	for _, b := range a.spool.bundles {
+		if a.conflicts[bundleName(b.base)].err == nil { // waiting would not help a bundle with a conflict
+			bundles++
+		}
+	}
+	if blocks > maxWaitingBlocks || bundles > maxWaitingBundles {
 		return true
 	}
 	a.appended = 0

@@ -357,3 +357,14 @@ func TestPrefixesCoverARange(t *testing.T) {
 		equal(t, "prefixes", prefixes(r), want)
 	}
 }
+
+func TestConflictsOfOtherFilesDoNotHideABacklog(t *testing.T) {
+	a := open(t, newStore().config(t.TempDir()))
+	feed(t, a, mainChain(1000, 1010+(maxWaitingBundles+1)*dbin.BundleSize))
+	must(t, a.pack(t.Context()))
+	wantError(t, "an old bundle", a.recordConflict(bundleName(100), ErrEmpty), ErrEmpty)
+	equal(t, "far behind", a.checkBacklog(), true)
+
+	wantError(t, "a waiting bundle", a.recordConflict(bundleName(1000), ErrEmpty), ErrEmpty)
+	equal(t, "far behind without the stuck bundle", a.checkBacklog(), false)
+}
