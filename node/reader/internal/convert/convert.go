@@ -182,8 +182,11 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 }
 
 func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool) error {
-	switch priorBlocks := c.files.priorBlocks; {
-	case first && b.Number() < priorBlocks.first:
+	priorBlocks := c.files.priorBlocks
+	// With a start block, the blocks below those of an earlier run for this range are a gap.
+	fillsGap := c.Start != 0 && priorBlocks.overlaps(c.Start, c.Stop)
+	switch {
+	case first && b.Number() < priorBlocks.first && !fillsGap:
 		return errorf("choose another --work-dir for this range, or delete that folder",
 			"%s begins at block %d, but the earlier run recorded in %s began at block %d",
 			c.Name, b.Number(), c.WorkDir, priorBlocks.first)

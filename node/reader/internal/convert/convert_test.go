@@ -349,3 +349,22 @@ func TestARangeFailsWithoutItsLastBundle(t *testing.T) {
 	_, err := convert(t, run(2, 199), o)
 	expectError(t, err, "not complete")
 }
+
+func TestALaterRunFillsTheGapAfterTheStartBlock(t *testing.T) {
+	o, dir := folder(t)
+	o.Start = 100
+	_, err := convert(t, run(200, 305), o)
+	expectError(t, err, "there is a gap: blocks 100 to 199")
+
+	below := o
+	below.Stop = 149
+	_, err = convert(t, run(100, 205), below)
+	expectError(t, err, "began at block 200")
+
+	if s := mustConvert(t, run(100, 205), o); s.Waiting != 0 {
+		t.Errorf("got %d waiting files, want 0", s.Waiting)
+	}
+	if _, err := os.Stat(dir + "/merged-blocks/0000000100.dbin.zst"); err != nil {
+		t.Errorf("got %v, want the bundle of the gap", err)
+	}
+}
