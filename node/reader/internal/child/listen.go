@@ -21,6 +21,7 @@ const (
 
 // listen serves gRPC until the server is drained, and retries if listening fails.
 func (c *child) listen(ctx context.Context) {
+	defer c.update(func(s *wire.Reader) { s.ListenError = "" })
 	for c.job.Load().Listen != "" {
 		listener, err := c.openListener(ctx)
 		if err == nil {

@@ -102,6 +102,9 @@ func (c *child) addArchive(s *wire.Reader) {
 	for _, gap := range a.Gaps {
 		s.Gaps = append(s.Gaps, wire.BlockRange{From: gap.First, To: gap.Last})
 	}
+	if len(a.Gaps) == 0 {
+		s.FillError = ""
+	}
 }
 
 // update changes the child's own part of the status, and reports whether an error field changed.
