@@ -76,7 +76,11 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	if v, err := d.currentView(ctx); err != nil {
 		return Event{What: "missing votes"}, err
 	} else if v.Holder == m.ID {
-		if err := errors.Join(d.Handoff(ctx, m, d.otherMember(m.ID).ID), d.settle(ctx)); err != nil {
+		to, err := d.otherMember(m.ID)
+		if err != nil {
+			return Event{What: "missing votes"}, err
+		}
+		if err := errors.Join(d.Handoff(ctx, m, to.ID), d.settle(ctx)); err != nil {
 			return Event{What: "missing votes"}, err
 		}
 	}

@@ -43,13 +43,16 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 		return nil, err
 	}
 	if v.Leader == "" {
-		return d.otherMember(v.Holder), nil
+		return d.otherMember(v.Holder)
 	}
 	for tries := 0; v.Leader == v.Holder && d.system == (roundtableSystem{}); tries++ { // in the LeaderSigns baseline, the leader is the holder
 		if tries == 3 { // an election may make the holder the leader, but not repeatedly
 			return nil, errors.New("drill: the holder keeps becoming the raft leader")
 		}
-		to := d.otherMember(v.Holder)
+		to, err := d.otherMember(v.Holder)
+		if err != nil {
+			return nil, err
+		}
 		if _, err := to.APIClient().TransferLeadership(ctx, apiwire.TransferRequest{To: to.ID}); err != nil {
 			return nil, fmt.Errorf("drill: transfer the leadership to %s: %w", to.ID, err)
 		}
@@ -73,7 +76,7 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 		return m.ID == v.Holder || m.ID == v.Leader
 	})
 	if len(list) == 0 {
-		return d.otherMember(v.Holder), nil
+		return d.otherMember(v.Holder)
 	}
 	return list[d.rand.IntN(len(list))], nil
 }

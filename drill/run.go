@@ -216,8 +216,13 @@ func (d *drill) sleepRandom(ctx context.Context, span time.Duration) error {
 	return clock.Sleep(ctx, time.Duration(d.rand.Int64N(int64(span))))
 }
 
+var errNoStandby = errors.New("drill: this step needs a standby (use --managers 2 or more)")
+
 // otherMember picks a random member other than the given one.
-func (d *drill) otherMember(id string) *Member {
+func (d *drill) otherMember(id string) (*Member, error) {
 	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool { return m.ID == id })
-	return list[d.rand.IntN(len(list))]
+	if len(list) == 0 {
+		return nil, errNoStandby
+	}
+	return list[d.rand.IntN(len(list))], nil
 }

@@ -208,7 +208,12 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "handoff"}, err
 	}
-	return d.handTo(ctx, d.anyMember(), v.Holder, d.otherMember(v.Holder).ID)
+	via := d.anyMember()
+	to, err := d.otherMember(v.Holder)
+	if err != nil {
+		return Event{What: "handoff"}, err
+	}
+	return d.handTo(ctx, via, v.Holder, to.ID)
 }
 
 // handTo performs a handoff and then watches a few more slots.
@@ -244,6 +249,9 @@ func (d *drill) restartMembers(ctx context.Context) (Event, error) {
 	e := Event{What: "rolling restart", From: v.Holder, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
 	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool { return m.ID == v.Holder })
+	if len(list) == 0 {
+		return e, errNoStandby
+	}
 	last, err := d.Member(v.Holder)
 	if err != nil {
 		return e, err
@@ -272,14 +280,17 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 	if m, err := d.Member(v.Holder); err == nil && d.rand.IntN(2) == 0 { // the holder is the most important target
 		target = m
 	}
-	if d.rand.IntN(4) == 0 { // also request a handoff, which may be refused or lost
+	if len(d.Members) > 1 && d.rand.IntN(4) == 0 { // also request a handoff, which may be refused or lost
 		via := d.anyMember()
-		to := d.otherMember(v.Holder).ID
+		to, err := d.otherMember(v.Holder)
+		if err != nil {
+			return Event{What: "mix"}, err
+		}
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_ = d.Handoff(ctx, via, to)
+			_ = d.Handoff(ctx, via, to.ID)
 		}()
 		defer func() { <-done }()
 		if err := clock.Sleep(ctx, lead); err != nil {

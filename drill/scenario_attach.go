@@ -77,7 +77,12 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	if err := d.Handoff(ctx, d.anyMember(), d.otherMember(v.Holder).ID); err != nil {
+	via := d.anyMember()
+	to, err := d.otherMember(v.Holder)
+	if err != nil {
+		return e, err
+	}
+	if err := d.Handoff(ctx, via, to.ID); err != nil {
 		return e, fmt.Errorf("handoff: %w", err)
 	}
 	if err := d.waitForWindowEnd(ctx, time.Now()); err != nil {

@@ -37,7 +37,10 @@ func (d *drill) backup(ctx context.Context) (Event, error) {
 func (d *drill) restore(ctx context.Context) (Event, error) {
 	return d.backupOperation(ctx, "backup and restore", func(ctx context.Context, v View, e *Event) error {
 		kind := []string{fsm.CopiesSnapshot, fsm.CopiesData}[d.rand.IntN(2)]
-		m := d.otherMember(v.Holder)
+		m, err := d.otherMember(v.Holder)
+		if err != nil {
+			return err
+		}
 		e.What = fmt.Sprintf("backup (%s) and restore to %s", kind, m.ID)
 		b, err := d.makeBackup(ctx, kind)
 		if err != nil {

@@ -172,7 +172,11 @@ func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, firstHolde
 	}
 	to := firstHolder
 	if o.Holder() == firstHolder {
-		to = d.otherMember(firstHolder).ID
+		other, err := d.otherMember(firstHolder)
+		if err != nil {
+			return Event{}, err
+		}
+		to = other.ID
 	}
 	return d.handTo(ctx, s.Members[run%len(s.Members)], o.Holder(), to)
 }
