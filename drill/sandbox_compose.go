@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/hint"
 )
 
 // Compose is the cluster of containers that docker-compose.yml describes: the managers m1, m2 and m3 on their own
@@ -40,7 +41,8 @@ var services = []string{"m1", "m2", "m3"}
 
 var errNoEngine = errors.New("drill: cannot reach the Docker engine")
 
-// open checks for the engine, the compose tool and the image.
+// open checks for the engine, the compose tool and the image. It refuses a project that has volumes, since down would
+// remove them.
 func (c *Compose) open(ctx context.Context) error {
 	if _, err := c.docker(ctx, "version", "--format", "{{.Server.Version}}"); err != nil {
 		return fmt.Errorf("%w: %w", errNoEngine, err)
@@ -54,6 +56,14 @@ func (c *Compose) open(ctx context.Context) error {
 		if _, err := commandOutput(ctx, nil, "docker-compose", "version"); err != nil {
 			return fmt.Errorf("drill: neither docker compose nor docker-compose is installed: %w", err)
 		}
+	}
+	volumes, err := c.docker(ctx, "volume", "ls", "-q", "--filter", "label=com.docker.compose.project="+c.Project)
+	if err != nil {
+		return err
+	}
+	if volumes != "" {
+		return hint.New("drill: the Compose project "+c.Project+" already has volumes, which the drill would remove",
+			"choose another --project, or omit it")
 	}
 	c.containers = map[string]string{}
 	return nil

@@ -51,13 +51,19 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 	}
 	c.Project = cmp.Or(c.Project, fmt.Sprintf("rtdrill-%d-%s", os.Getpid(), strings.ToLower(rand.Text()[:4])))
 	keep := c.Dir != ""
-	if !keep {
-		if c.Dir, err = os.MkdirTemp("", "roundtable-"); err != nil {
-			return r, fmt.Errorf("drill: %w", err)
-		}
+	if keep {
+		err = os.MkdirAll(c.Dir, 0o700)
+	} else {
+		c.Dir, err = os.MkdirTemp("", "roundtable-")
+	}
+	if err != nil {
+		return r, fmt.Errorf("drill: %w", err)
 	}
 	if err := c.open(ctx); err != nil {
-		return r, errors.Join(err, os.Remove(c.Dir))
+		if !keep {
+			err = errors.Join(err, os.Remove(c.Dir))
+		}
+		return r, err
 	}
 	defer func() {
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), composeDownTimeout)
@@ -80,6 +86,8 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 	if err = d.run(ctx, machine); err == nil {
 		d.report.recordStalls(d.stalls())
 		err = d.report.conclude(w, "The Compose drill")
+	} else if d.report.OK() {
+		d.report.Failures = append(d.report.Failures, "aborted: "+err.Error())
 	}
 	return d.report, annotateOverload(err, machine, startedAt)
 }
