@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -313,7 +314,10 @@ func (s *Sandbox) writeGenesis(key string) error {
 }
 
 // Ledgers returns a glob pattern for the nodes' ledgers (logs of signed blocks).
-func (s *Sandbox) Ledgers() string { return filepath.Join(s.Dir, "*", ledgerFile) }
+func (s *Sandbox) Ledgers() string { return filepath.Join(globQuoter.Replace(s.Dir), "*", ledgerFile) }
+
+// globQuoter makes a path match only itself in a pattern.
+var globQuoter = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 
 // Repository is the folder of the members' backup repository, named "default".
 func (s *Sandbox) Repository() string { return filepath.Join(s.Dir, "backups") }

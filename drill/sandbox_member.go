@@ -125,7 +125,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 
 // programs returns the binaries that a member's node may run.
 func (s *Sandbox) programs(m *Member) ([]os.FileInfo, error) {
-	files, err := filepath.Glob(filepath.Join(m.Home, "versions", "*", "*"))
+	files, err := filepath.Glob(filepath.Join(globQuoter.Replace(m.Home), "versions", "*", "*"))
 	if err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}

@@ -157,7 +157,7 @@ func (c *soakCluster) progress(ctx context.Context, cpu cpuTimes) string {
 	counts, err1 := c.counts(ctx)
 	ledger, err2 := c.signatures()
 	err3 := c.Remember(ctx)
-	chain, err4 := c.Chain(ctx, 2)
+	chain, err4 := c.Chain(ctx, c.firstBlock())
 	used, err5 := cpu.usedSince()
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return "unknown: " + err.Error()
@@ -183,7 +183,6 @@ func (c *soakCluster) finish(ctx context.Context, last uint64, cpu float64) erro
 	r.Revived = c.revived
 	r.Events = []Event{{Run: 1, What: "soak", Harmless: true, At: c.began, PreparedAt: c.began, FirstSlot: first, LastSlot: last}}
 	if err := c.check(ctx, r, first, last, func() error { return c.close(ctx) }); err != nil {
-		r.Failures = append(r.Failures, err.Error())
 		return err
 	}
 	r.FirstBlockMs, r.Events[0].FirstBlockMs = Spread{}, 0 // there is no fault to measure from

@@ -44,7 +44,13 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 }
 
 // count fills in the report. If the chain could not be read (chainErr), it counts only double signatures.
-func (d *drill) count(r *Report, e evidence, chainErr error) error {
+// An error is also a failure in the report, so that slots that were never counted do not pass.
+func (d *drill) count(r *Report, e evidence, chainErr error) (err error) {
+	defer func() {
+		if err != nil {
+			r.Failures = append(r.Failures, err.Error())
+		}
+	}()
 	// Double signatures are counted first, so that no later error can hide them.
 	all, err := d.signatures()
 	if err != nil {
