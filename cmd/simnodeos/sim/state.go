@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -38,6 +39,7 @@ type stateHead struct {
 	Genesis json.RawMessage `json:"genesis"`
 	Unborn  bool            `json:"unborn,omitempty"` // startup has never completed with this state
 	Build   string          `json:"build,omitempty"`  // the build that wrote it
+	Spread  int64           `json:"spread,omitempty"` // the original size, if the file has grown: the runs do not move
 }
 
 const (
@@ -117,6 +119,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 			"state database version pre-dates versioning, please restore from a compatible snapshot or replay!", "", site{"controller.cpp", 2042, "validate_db_version"}), file.Close())
 	}
 	if want := size.mib << 20; want > s.head.Size { // a smaller size is not an error
+		s.head.Spread = cmp.Or(s.head.Spread, s.head.Size)
 		s.head.Size = want
 		if err := errors.Join(file.Truncate(want), s.writeHead()); err != nil {
 			return nil, err
@@ -200,7 +203,7 @@ func (s *stateFile) writeHead() error {
 
 // runOffset returns the offset of run i.
 func (s *stateFile) runOffset(i int64) int64 {
-	step := (s.head.Size - runsBegin) / max(s.head.Runs, 1) / runSize * runSize
+	step := (cmp.Or(s.head.Spread, s.head.Size) - runsBegin) / max(s.head.Runs, 1) / runSize * runSize
 	return runsBegin + i*step
 }
 
