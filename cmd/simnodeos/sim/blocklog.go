@@ -180,6 +180,11 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		return l, h.Genesis, logError(indexPath(path)+" file is invalid: rebuild the index with spring-util.", "", 747)
 	}
 	l.last = l.first + uint32(len(idx)/8) - 1
+	// The index is opened before the last block is checked, so that salvageBlocks can read a torn log.
+	l.index, err = os.OpenFile(indexPath(path), os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return l, h.Genesis, err
+	}
 	if len(idx) > 0 {
 		var tail [8]byte
 		_, err := file.ReadAt(tail[:], l.end-8)
@@ -198,8 +203,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 				"please use spring-util to fix the inconsistency.", path, at, want, indexPath(path)), "", 756)
 		}
 	}
-	l.index, err = os.OpenFile(indexPath(path), os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
-	if err == nil && l.pruned {
+	if l.pruned {
 		err = l.readCount()
 	}
 	return l, h.Genesis, err
