@@ -338,6 +338,12 @@ func (u *Updater) ResetFinalizer() ([]string, error) {
 	if err := u.votes.forget(keys); err != nil {
 		return nil, err
 	}
+	// A record that nodeos did not find may be missing or out of date as well.
+	if _, stillLost := u.votes.lostReason(layout, keys); len(stillLost) > 0 {
+		if err := u.votes.forget(stillLost); err != nil {
+			return nil, err
+		}
+	}
 	const message = "an operator allowed the node to vote without the record of its previous votes"
 	u.Log.Warn(message, "keys", keys)
 	u.alarm("votes", "", message)

@@ -247,3 +247,16 @@ func (r *rig) votes(key string) {
 		}
 	}
 }
+
+func TestOneResetCoversARecordThatWasNotFoundAndIsGone(t *testing.T) {
+	r := newIdleRig(t)
+	r.earlierRelease()
+	u := r.prepare()
+	u.votes.keys = map[string]voteRecord{blsKey: {Slot: 5, NotFound: true}}
+	if keys, err := u.ResetFinalizer(); err != nil || len(keys) != 1 {
+		t.Fatalf("got %q, %v, want one key", keys, err)
+	}
+	if err := u.checkVotes([]string{blsKey}); err != nil {
+		t.Errorf("got %v, want the node to start", err)
+	}
+}
