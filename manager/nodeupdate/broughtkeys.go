@@ -116,11 +116,25 @@ func (u *Updater) missingKeys(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.supplied.written, key) })
 }
 
+// wantedKeys returns the keys in the adopted configuration and in the one on disk. The caller holds u.mu.
+func (u *Updater) wantedKeys() []string {
+	return slices.Concat(finalizerkey.Keys(u.adopted.Template), u.supplied.offered)
+}
+
+// offerKeys records the keys in the configuration on disk. A key that was withdrawn before the node got it is checked
+// again if re-added. The caller holds u.mu.
+func (u *Updater) offerKeys(keys []string) {
+	u.supplied.offered = keys
+	if err := finalizerkey.ForgetFree(u.Config().Manager.Home, u.wantedKeys()); err != nil {
+		u.Log.Warn("cannot save the check of a finalizer key", logkey.Err, err)
+	}
+}
+
 // followSuppliedKeys watches the keys that the node does not have yet, and gives the node those that no other node is
 // using. It also watches keys that are waiting for a rollout, so that no second restart is needed after the rollout.
 func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 	u.mu.Lock()
-	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.supplied.offered)
+	wanted := u.wantedKeys()
 	idle := len(u.missingKeys(slices.Clone(wanted))) == 0 && u.supplied.problem == ""
 	if idle {
 		u.supplied.advancedAt = u.Now()

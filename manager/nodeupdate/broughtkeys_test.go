@@ -163,3 +163,30 @@ func TestADeletedKeyOnlyNeedsARollout(t *testing.T) {
 		}
 	}
 }
+
+// While the key was out of the configuration, it may have been given to another node.
+func TestAFreeKeyThatWasWithdrawnIsCheckedAgain(t *testing.T) {
+	for name, tc := range map[string]struct {
+		meanwhile string
+		want      int
+	}{
+		"kept":      {blsLine, 1},
+		"withdrawn": {"", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newIdleRig(t)
+			r.Template("")
+			u := r.prepare()
+			r.Template(blsLine)
+			u.checkDisk()
+			u.setStanding(blsKey, finalizerkey.Free)
+			r.Template(tc.meanwhile)
+			u.checkDisk()
+			r.Template(blsLine)
+			r.prepare()
+			if got := r.nodeKeys(); len(got) != tc.want {
+				t.Errorf("got keys %q, want %d", got, tc.want)
+			}
+		})
+	}
+}

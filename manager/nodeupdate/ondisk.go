@@ -66,7 +66,7 @@ func (u *Updater) offerConfig(local configuration, blsKeys []string) error {
 	if err := u.checkFolders(local, u.currentVersion()); err != nil {
 		return err
 	}
-	u.supplied.offered = blsKeys
+	u.offerKeys(blsKeys)
 	hash, err := u.configs.put(local)
 	u.onDisk = hash
 	return errors.Join(err, u.saveConfigMap())

@@ -2,7 +2,9 @@ package finalizerkey
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,14 +36,18 @@ func TakenHint(home, key string, all []string) string {
 	return text + "; or stop the other node for good, then run on this host: roundtable finalizer reset"
 }
 
+const standingsFolder = "finalizer-checks"
+
 // standingPath gives each key its own file, because both init and a running manager write standings.
 func standingPath(home, key string) string {
-	return filepath.Join(home, "finalizer-checks", fmt.Sprintf("%.8x", sha256.Sum256([]byte(key))))
+	return filepath.Join(home, standingsFolder, fmt.Sprintf("%.8x", sha256.Sum256([]byte(key))))
 }
 
 // StandingOf returns the recorded standing of a key. It is Unknown if it cannot be read.
-func StandingOf(home, key string) Standing {
-	text, _ := os.ReadFile(standingPath(home, key))
+func StandingOf(home, key string) Standing { return readStanding(standingPath(home, key)) }
+
+func readStanding(path string) Standing {
+	text, _ := os.ReadFile(path)
 	if s := Standing(strings.TrimSpace(string(text))); s == Taken || s.Usable() {
 		return s
 	}
@@ -54,4 +60,21 @@ func SetStanding(home, key string, s Standing) error {
 		return nil
 	}
 	return durable.Write(standingPath(home, key), []byte(s+"\n"))
+}
+
+// ForgetFree makes all Free keys Unknown, except the watched ones. Another node may begin to vote with such a key.
+func ForgetFree(home string, watched []string) error {
+	dir := filepath.Join(home, standingsFolder)
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		isWatched := slices.ContainsFunc(watched, func(key string) bool { return standingPath(home, key) == path })
+		if !isWatched && readStanding(path) == Free {
+			err = errors.Join(err, durable.Remove(path))
+		}
+	}
+	return err
 }
