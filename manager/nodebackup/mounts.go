@@ -12,7 +12,6 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/logkey"
-	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -135,10 +134,4 @@ func (s *starter) recordMounts() error {
 	}
 	text, _ := json.MarshalIndent(now, "", "  ") // cannot fail
 	return durable.Write(s.mountsPath(), append(text, '\n'))
-}
-
-// lacksMount is missingMountReason for a caller that has no starter yet.
-func lacksMount(paths nodedata.Paths) bool {
-	s := &starter{paths: paths}
-	return s.missingMountReason() != ""
 }

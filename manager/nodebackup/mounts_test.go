@@ -178,3 +178,34 @@ func TestADamagedMountRecordHoldsOnlyANodeWithoutData(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDataIsMovedWhileItsFileSystemIsMissing(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	disk := nodedirs.Resolve(t.TempDir())
+	blocks := filepath.Join(disk, "blocks")
+	away := filepath.Join(t.TempDir(), "away")
+	files.Write(t, filepath.Join(blocks, "blocks.log"), "previous")
+	d.put("restore/x/blocks/blocks.log", "restored")
+	d.must(os.Symlink(blocks, d.paths.Data("blocks")))
+	record := strings.NewReplacer("HOME/node/data", d.paths.Data(), "DISK", disk).Replace(mountsOf7710519)
+	files.Write(t, d.starter.mountsPath(), record)
+
+	for _, step := range []struct {
+		name, want string
+		run        func() error
+	}{
+		{"the restore", "restored", func() error { return d.data.Replace(7, "x", d.paths.Data("restore/x"), "", "") }},
+		{"the rollback", "previous", d.data.PutBack},
+	} {
+		d.must(os.Rename(blocks, away))
+		if err := step.run(); err == nil || !strings.Contains(err.Error(), disk+" is not mounted") {
+			t.Fatalf("%s: got %v, want the missing mount", step.name, err)
+		}
+		d.must(os.Rename(away, blocks))
+		d.must(step.run())
+		if got := files.Read(t, filepath.Join(blocks, "blocks.log")); got != step.want {
+			t.Errorf("after %s: got the block log %q, want %q", step.name, got, step.want)
+		}
+	}
+}

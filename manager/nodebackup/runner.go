@@ -86,14 +86,15 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		raise(fsm.RaiseAlarm{Name: name, Subject: u.Config().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 	}
 	paths := nodedata.Paths{Config: u.Config, Setup: nextSetupOf(u)}
-	unmounted := lacksMount(paths)
+	missingMount := (&starter{paths: paths}).missingMountReason
 	data, err := nodedata.Open(nodedata.Options{
-		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step, Unmounted: unmounted,
+		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step,
+		MissingMount: missingMount,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if !unmounted { // otherwise the set-aside data would seem to be back already
+	if missingMount() == "" { // otherwise the node's start reports it
 		err = data.UndoInterrupted()
 	}
 	if err != nil { // the node's next start tries again

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Options are the dependencies of a Mover. All but Unmounted are required.
+// Options are the dependencies of a Mover. All but MissingMount are required.
 type Options struct {
 	Paths  Paths
 	Log    *slog.Logger
@@ -20,7 +20,8 @@ type Options struct {
 	Sync   func(path string) error // fsyncs a file or a folder's entries
 	Step   func(op string)         // called after each change on disk; tests kill the process there
 
-	Unmounted bool // a file system that held the node's data is missing, so a missing file proves nothing
+	// MissingMount describes a file system that held the node's data and is not mounted, or returns "".
+	MissingMount func() string
 }
 
 // Mover moves, replaces and deletes the data of one node. It is safe for concurrent use.
@@ -31,6 +32,8 @@ type Mover struct {
 	rename func(from, to string) error
 	sync   func(path string) error
 	step   func(op string)
+
+	missingMount func() string
 
 	mu   sync.Mutex
 	swap *Swap // as stored on disk
@@ -44,16 +47,28 @@ type Mover struct {
 func Open(o Options) (*Mover, error) {
 	m := &Mover{
 		paths: o.Paths, log: o.Log, now: o.Now, rename: o.Rename, sync: o.Sync, step: o.Step,
-		wake: make(chan struct{}, 1),
+		missingMount: o.MissingMount, wake: make(chan struct{}, 1),
 	}
 	m.kept.Store(new(Kept))
 	if err := m.readSwap(); err != nil {
 		return nil, err
 	}
-	if !o.Unmounted && m.swapIsObsolete() {
+	if m.swapIsObsolete() && m.checkMounted() == nil {
 		return m, m.Settle()
 	}
 	return m, nil
+}
+
+// checkMounted fails while a file system of the node's data is missing. A missing file then proves nothing: data that
+// was set aside would seem to be back already, and new data would end up under the mount point.
+func (m *Mover) checkMounted() error {
+	if m.missingMount == nil {
+		return nil
+	}
+	if reason := m.missingMount(); reason != "" {
+		return errors.New(reason)
+	}
+	return nil
 }
 
 // swapIsObsolete reports whether the node's data was deleted between a successful restore and its commit. Both the

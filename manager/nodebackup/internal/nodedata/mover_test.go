@@ -178,7 +178,8 @@ func TestARestoreOutlastsAMissingMount(t *testing.T) {
 	r.must(r.MarkUp())
 	r.must(os.RemoveAll(r.paths.Data()))
 	m, err := Open(Options{
-		Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step, Unmounted: true,
+		Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step,
+		MissingMount: func() string { return "/disk is not mounted" },
 	})
 	r.must(err)
 	if _, unsettled := m.Unsettled(); !unsettled {
