@@ -216,3 +216,17 @@ func TestAnUnreadableFolderOfStridesIsNotTakenForAnEmptyOne(t *testing.T) {
 		t.Error("the strides were arranged without those in the unreadable folder, want an error")
 	}
 }
+
+func TestARescuedStateReturnsWithItsForkDatabase(t *testing.T) {
+	const forkDB = "blocks/reversible/fork_db.dat"
+	r := newRecorder(t)
+	r.put("state/shared_memory.bin", forkDB)
+	tx := r.Lock()
+	defer tx.Unlock()
+	r.must(tx.Rescue("a snapshot", "old.bin", []string{"state"}, SuffixState))
+	files.Write(t, r.paths.Data(forkDB), "of the start that failed")
+	r.must(tx.Revert())
+	if got := files.Read(t, r.paths.Data(forkDB)); got != forkDB {
+		t.Errorf("got the fork database %q, want %q", got, forkDB)
+	}
+}
