@@ -3,6 +3,7 @@ package nodedata
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"os"
@@ -228,5 +229,23 @@ func TestARescuedStateReturnsWithItsForkDatabase(t *testing.T) {
 	r.must(tx.Revert())
 	if got := files.Read(t, r.paths.Data(forkDB)); got != forkDB {
 		t.Errorf("got the fork database %q, want %q", got, forkDB)
+	}
+}
+
+func TestTheSnapshotOfARescueIsKeptUntilItsEnd(t *testing.T) {
+	r := newRecorder(t)
+	older := fmt.Sprintf("snapshots/local/snapshot-%08x%056d.bin", 10, 0)
+	r.put(older, fmt.Sprintf("snapshots/local/snapshot-%08x%056d.bin", 20, 0))
+	tx := r.Lock()
+	err := tx.Rescue("a snapshot", r.paths.Data(older), []string{"state"}, SuffixDirty)
+	tx.Unlock()
+	r.must(err)
+	for _, want := range []bool{true, false} {
+		_, err := r.ReclaimSnapshots(r.paths.Data())
+		r.must(err)
+		if got := Exists(r.paths.Data(older)); got != want {
+			t.Errorf("the older snapshot exists: got %t, want %t", got, want)
+		}
+		r.must(r.Settle())
 	}
 }

@@ -41,7 +41,9 @@ func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
 	if len(list) == 0 {
 		return nil
 	}
-	return append(m.unneededSnapshots(list, keep), m.unlistedSnapshots()...)
+	surplus := append(m.unneededSnapshots(list, keep), m.unlistedSnapshots()...)
+	swap, _ := m.Unsettled() // each start loads its snapshot again
+	return slices.DeleteFunc(surplus, func(f node.SnapshotFile) bool { return f.Path == swap.Snapshot })
 }
 
 // unlistedSnapshots returns the links to providers' files that earlier releases left among the local chain snapshots.
