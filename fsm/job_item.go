@@ -114,7 +114,7 @@ func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
 			j.Items[other].Problem = ""
 		}
 		item := &j.Items[i]
-		item.Failures = item.Failures + 1
+		item.Failures++
 		item.Tried = at
 		item.Problem = jobText(f.Text, maxJobText)
 	}

@@ -27,7 +27,7 @@ func TestAttachRefusesAPortInUse(t *testing.T) {
 func TestAttachRefusesAGossipPortInUseForUDP(t *testing.T) {
 	c, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
 	must(t, err)
-	defer c.Close()
+	t.Cleanup(func() { must(t, c.Close()) })
 	o := setup.Options{API: "127.0.0.1:0", Raft: "127.0.0.1:0", Gossip: c.LocalAddr().String()}
 	if err := checkManagerPorts(t.Context(), o); err == nil || !strings.Contains(err.Error(), o.Gossip+" is in use") {
 		t.Errorf("got %v, want a refusal of %s", err, o.Gossip)

@@ -157,12 +157,13 @@ func (u *Updater) publishSetup(b builtFiles, args []string) {
 // settingsFor returns u.Settings plus the settings that depend on how the program was built.
 func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Settings, err error) {
 	s = u.Settings
-	if s.DeepMind != nil {
+	switch {
+	case s.DeepMind != nil:
 		s.DeepMind = new(*s.DeepMind)
 		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
-	} else if len(s.Producers) > 0 {
+	case len(s.Producers) > 0:
 		s.Leap5, err = node.DetectLeap5(ctx, p)
-	} else {
+	default:
 		var leap5 bool
 		leap5, err = node.DetectLeap5(ctx, p)
 		s.RelaysVotes = !leap5

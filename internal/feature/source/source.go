@@ -51,7 +51,8 @@ func Parse(name, sha256 string) (Source, error) {
 		return s, nil
 	}
 	var err error
-	if s.url, err = url.Parse(name); err != nil || s.url.Host == "" || (s.url.Scheme != "https" && s.url.Scheme != "http") {
+	s.url, err = url.Parse(name)
+	if err != nil || s.url.Host == "" || (s.url.Scheme != "https" && s.url.Scheme != "http") {
 		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote the URL
 			"write https://HOST/FILE, or a path; percent-encode / ? # and % in a password")
 	}
