@@ -129,3 +129,43 @@ func TestAMembersOwnLimitAppliesUnlessTheRequestHasOne(t *testing.T) {
 		})
 	}
 }
+
+// onAnotherChain puts b's node on a chain whose head is far beyond the hard fork's block.
+func onAnotherChain(a *memberFixture) {
+	a.nodeChanges(func(v *control.NodeView) {
+		v.ChainID = strings.Repeat("d2", 32)
+		v.Head.Num = 2 * forkBlock
+	})
+}
+
+func TestABlockOfAnotherChainIsNoTrigger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepTrigger, 9000, "a", "b", "c")
+		w.op.Roll.Upgrade.HardFork = false
+		a := runMember(t, w, onAnotherChain)
+		advanceTime(5 * time.Second)
+		if got := a.last(); got.Ended {
+			t.Errorf("got %+v, want the wait to go on", got)
+		}
+	})
+}
+
+func TestANodeOnAnotherChainNeitherPassesNorHoldsUpAHardFork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := runMember(t, forkAt(fsm.StepFork, 500, "a", "b", "c"), onAnotherChain)
+		advanceTime(propagationTimeout + 5*time.Second)
+		if got := a.last(); got.Ended {
+			t.Fatalf("before the block: got %+v, want the wait to go on", got)
+		}
+		a.group.Set(func(s *fsm.State) {
+			s.Operations = slices.Clone(s.Operations)
+			roll := *s.Operations[0].Roll
+			roll.Done = []string{"a"}
+			s.Operations[0].Roll = &roll
+		})
+		advanceTime(5 * time.Second)
+		if got := a.last(); got.Fault != errMissedBlock.Error() {
+			t.Errorf("after the block: got %+v, want the fault %q", got, errMissedBlock)
+		}
+	})
+}

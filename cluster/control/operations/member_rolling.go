@@ -11,6 +11,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/serving"
 	"roundtable/logkey"
 )
 
@@ -237,6 +238,20 @@ func (c *rollingMember) restartWhenAllowed(ctx context.Context, j *stepRun, tag,
 	return c.runExclusive(ctx, j, onPoll, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
 }
 
+func (c *rollingMember) isOnOurChain(n control.NodeView) bool {
+	s, _ := c.cluster.View()
+	return serving.OnChain(s.Cluster.ChainID, n.ChainID)
+}
+
+// ownHeadNum returns the number of the node's head block; 0 if that belongs to another chain.
+func (c *rollingMember) ownHeadNum() uint32 {
+	n := c.node.View()
+	if !c.isOnOurChain(n) {
+		return 0
+	}
+	return n.Head.Num
+}
+
 // triggerPollInterval is how often the chain is checked for an upgrade's trigger.
 const triggerPollInterval = 2 * time.Second
 
@@ -247,7 +262,7 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 	if u.HardFork {
 		at -= min(at, armBlocks)
 	}
-	from := c.node.View().Head.Num
+	from := c.ownHeadNum()
 	refresh := refreshAt(j.roll, c.id, from)
 	staging := newLateStaging()
 	for {
@@ -263,7 +278,7 @@ func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, e
 				j.report(0, cmp.Or(staging.fault, "waits for the upgrade's trigger"))
 			}
 		} else {
-			head := c.node.View().Head.Num
+			head := c.ownHeadNum()
 			if head >= at {
 				return fmt.Sprintf("reached block %d", head), nil
 			}
@@ -299,7 +314,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		if err := c.updater.Disarm(ctx); err != nil {
 			return "", err
 		}
-		for c.node.View().Head.Num < u.AtBlock { // finishing this step tells the others that the block exists
+		for c.ownHeadNum() < u.AtBlock { // finishing this step tells the others that the block exists
 			j.report(0, fmt.Sprintf("waits for block %d", u.AtBlock))
 			if !control.Sleep(ctx, forkPollInterval) {
 				return "", ctx.Err()
@@ -341,8 +356,8 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	armedFor := struct{ run, resumes uint64 }{}
 	failed := ""
 	lastUp := c.now()
-	for c.node.View().Head.Num < at {
-		if !slices.Contains(downStates, c.node.View().State) {
+	for c.ownHeadNum() < at {
+		if n := c.node.View(); !slices.Contains(downStates, n.State) && c.isOnOurChain(n) {
 			lastUp = c.now()
 		} else if c.now().Sub(lastUp) > forkSilenceLimit && c.othersHavePassed(j) {
 			return errMissedBlock
