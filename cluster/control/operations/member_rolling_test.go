@@ -504,3 +504,21 @@ func TestPutHome(t *testing.T) {
 		}
 	}
 }
+
+// snapshotHome is a fakeHome that needs a chain snapshot for every new version.
+type snapshotHome struct{ *fakeHome }
+
+func (snapshotHome) SnapshotReason(context.Context, string) string { return "another format" }
+
+func (h snapshotHome) SnapshotBefore(ctx context.Context, _ string) (string, error) {
+	return "", h.do(ctx, "snapshot", nil)
+}
+
+// The operator may have accepted the downtime when the cluster had only one node.
+func TestTheHolderTakesNoSnapshotForASwitchIfThereAreOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").holder("b")
+		w.op.Roll.Downtime = true
+		wantCalls(t, runMember(t, w, func(a *memberFixture) { a.updater = snapshotHome{a.home} }))
+	})
+}

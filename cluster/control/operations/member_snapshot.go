@@ -95,7 +95,9 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 	delays := backoff.Backoff{First: 2 * time.Second, Max: time.Minute}
 	for attempt := 1; ; attempt++ {
-		if !j.roll.Downtime { // the only node keeps its lease, or the snapshot's block might never become irreversible
+		s, _ := c.cluster.View()
+		o, _ := s.Operation(j.op)
+		if !s.MayInterrupt(o) { // the only node keeps its lease, or the snapshot's block might never become irreversible
 			if err := c.awaitStopAllowed(ctx, j, func() {}); err != nil {
 				return "", err
 			}
