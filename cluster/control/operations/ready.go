@@ -27,6 +27,9 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 	if !wasChanged || culprit == p.holder || !p.alive(culprit) {
 		return d
 	}
+	if why := p.rollbackBlocker(culprit); why != "" {
+		return p.finish(fsm.Failed, reason+"; not rolled back: "+why)
+	}
 	return p.advanceTo(fsm.StepUndo, p.limit(), reason, culprit)
 }
 

@@ -144,3 +144,24 @@ func followChain(w *operationFixture) {
 		w.report(id, func(p *health.Peer) { p.Report.Head.Slot, p.Report.At = w.s.Lease.Last-1, w.at.UnixMilli() })
 	}
 }
+
+func TestAnUnfitMemberIsNotRolledBackToAnUnknownOrCrashedVersion(t *testing.T) {
+	for name, change := range map[string]func(*operationFixture){
+		"unknown": func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{} },
+		"crashed": func(w *operationFixture) {
+			w.atVersion(fsm.EntryVersion)
+			w.s.Homes["c"] = fsm.Home{Tag: "v2", Runs: fsm.Runs{Tag: "v2"}}
+			earlier := &fsm.Roll{
+				Members: []string{"c"}, Done: []string{"c"}, Upgrade: &fsm.Upgrade{Tag: "v1"},
+				Before: map[string]fsm.Home{"c": w.s.Homes["c"]}, Crashed: map[string]string{"c": "signal 11"},
+			}
+			w.s.Operations = []fsm.Operation{{ID: 40, Kind: fsm.KindUpgrade, Outcome: fsm.Failed, Roll: earlier}}
+		},
+	} {
+		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "c").ended("c", "").done("c").sick("c").with(change)
+		want := "failed: c was done, but is no longer fit: is sick; not rolled back: the previous version of c "
+		if got := w.later(planTimeout).decide(); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}

@@ -25,7 +25,7 @@ func (p *rollPlan) undo(fault string) decision {
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
 	}
 	if i := slices.IndexFunc(first, func(id string) bool { return p.state.LeavesCrashedVersion(p.roll, id) }); i >= 0 {
-		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+first[i]+" has crashed")
+		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: "+p.rollbackBlocker(first[i]))
 	}
 	left := first
 	if len(left) == 0 && p.roll.Upgrade != nil && p.roll.Upgrade.UndoAll {
@@ -51,7 +51,7 @@ func (p *rollPlan) undo(fault string) decision {
 	}
 	target := standbys[0]
 	if p.previousVersionUnknown(target) {
-		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+target+" is unknown")
+		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: "+p.rollbackBlocker(target))
 	}
 	if len(first) == 0 { // the target's node is healthy, so wait until it is safe to stop
 		if reason, _ := p.stopBlocker(target, p.roll.Undone); reason != "" {
@@ -63,6 +63,17 @@ func (p *rollPlan) undo(fault string) decision {
 		}
 	}
 	return p.advanceTo(fsm.StepUndo, p.limit(), fault, target)
+}
+
+// rollbackBlocker returns why a failed member cannot return to its previous version, or "".
+func (p *rollPlan) rollbackBlocker(id string) string {
+	switch {
+	case p.state.LeavesCrashedVersion(p.roll, id):
+		return "the previous version of " + id + " has crashed"
+	case p.previousVersionUnknown(id):
+		return "the previous version of " + id + " is unknown"
+	}
+	return ""
 }
 
 // previousVersionUnknown reports whether a node's pre-upgrade version is unknown because it could not start.
