@@ -129,11 +129,14 @@ func (c *commandCheck) checkProgram(ctx context.Context, program string) error {
 
 // checkTarget checks the unit or container that a command such as `podman start NAME` starts.
 func (c *commandCheck) checkTarget(ctx context.Context, words []string) error {
+	if words[0] == "sudo" {
+		words = words[1:]
+	}
 	last := len(words) - 1
 	if last < 2 || words[last-1] != "start" || strings.HasPrefix(words[last], "-") {
 		return nil
 	}
-	program := words[0]
+	program := filepath.Base(words[0])
 	flags := words[1 : last-1]
 	target := words[last]
 	switch {

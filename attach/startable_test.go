@@ -132,6 +132,7 @@ func TestAStartCommandIsCheckedWithoutRunningIt(t *testing.T) {
 		"DIR/windows.sh":                     "interpreter",
 		"gone start bp":                      "command gone",
 		"sudo -u gone DIR/start.sh":          "user gone",
+		"sudo podman start bp":               "container bp no longer exists",
 		"podman start bp":                    "container bp no longer exists",
 		"systemctl --user -M bp@ start node": "node is masked",
 	} {
