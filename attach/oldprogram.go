@@ -56,7 +56,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 
 // compareOldProgram implements CheckOldProgram. doubt is the question that it could not answer, if any.
 func (m *move) compareOldProgram(ctx context.Context) (doubt *Problem, err error) {
-	r := m.r
+	r, _ := m.r.startTarget()
 	if _, err := exec.LookPath(r.Program); err != nil && r.Owner.Container == "" {
 		return nil, &Problem{
 			fmt.Sprintf("the old nodeos does not run (%v)", err),
@@ -129,7 +129,7 @@ func fileIdentity(path string) string {
 func (m *move) compareBinaries(
 	ctx context.Context, old, current node.Program, version, image string,
 ) (doubt *Problem, err error) {
-	r := m.r
+	r, _ := m.r.startTarget()
 	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
 	oldVersion := releaseVersion(out)

@@ -30,6 +30,7 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 	for name, c := range map[string]struct {
 		old, image string
 		newImage   string // what the nodeos of a container that was recreated from another image prints; "!" if it fails
+		start      string // the command that starts the container, if attach does not use its engine
 		want       []string
 	}{
 		"the same version":  {old: nodeos("v1.2.2", "a"), want: []string{"!nodeos"}},
@@ -41,6 +42,10 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 		"no trial":          {old: "#!/bin/sh\necho v1.2.1\n", want: []string{"v1.2.1", refused + "cannot tell"}},
 		"a container": {
 			old: nodeos("v1.2.2", "a"), image: "v1.1.5", want: []string{"v1.1.5", "container bp", refused + "cannot tell"},
+		},
+		"a container that a command starts": {
+			old: nodeos("v1.2.2", "a"), image: "v1.1.5", start: "docker start bp",
+			want: []string{"v1.1.5", "container bp", refused + "cannot tell"},
 		},
 		"a container of the same version": {old: nodeos("v1.1.5", "b"), image: "v1.2.2", want: []string{"!" + refused}},
 		"a container from a newer image": {
@@ -66,6 +71,9 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 			if r.Image = c.image; c.image != "" {
 				r.Owner = Owner{Container: "1", Name: "bp", Engine: "docker"}
 				m.answers["docker inspect"] = `[{"Name":"/bp"}]`
+			}
+			if c.start != "" {
+				r.Owner = Owner{Start: c.start}
 			}
 			if c.newImage != "" {
 				m.answers["docker inspect"] = `[{"Id":"2","Name":"/bp","Image":"sha256:new"}]`
