@@ -509,3 +509,27 @@ func TestOnlyTheKeosdOfARequiredKeyMatters(t *testing.T) {
 		wantRefusal(t, m.symbolic(key), s.newMove(r, "detach").checkKeys(t.Context(), now), want)
 	}
 }
+
+func TestTheHostDoesNotJudgeTheAddressesOfAContainerThatACommandStarts(t *testing.T) {
+	m := newMachine(t, "")
+	r := &Record{Data: m.dir + "/data", Owner: Owner{Start: "podman start bp"}, Manager: Manager{UID: os.Geteuid()}}
+	wantRefusal(t, "its keosd", r.checkKeosd(t.Context(), "unix://"+m.dir+"/inside.sock", m.key(0)), "")
+	if !(&Steps{System: m.system}).newMove(r, "detach").keepsP2PPort(oldSetup{}) {
+		t.Error("got a lost p2p port, want the published one to count as kept")
+	}
+}
+
+// leaselessCluster has three members, none of which holds the lease.
+type leaselessCluster struct{ Cluster }
+
+func (leaselessCluster) State(context.Context) (State, error) {
+	return State{Members: 3, Lease: &Lease{}}, nil
+}
+
+func TestTheQuestionOfKeepProductionSaysThatNobodyHoldsTheLease(t *testing.T) {
+	m := newMachine(t, "")
+	s := &Steps{System: m.system, Cluster: leaselessCluster{}, Say: t.Logf}
+	lines, err := s.PlanDetach(t.Context(), &Record{Step: Attached, Produced: true}, true)
+	must(t, err)
+	m.contains(strings.Join(lines, "\n"), "no member holds the lease")
+}

@@ -76,6 +76,21 @@ func TestAttachCountsNoCallerThatLosesTheContainer(t *testing.T) {
 	}
 }
 
+func TestAttachAsksAContainerForItsCallersAtItsNetAPI(t *testing.T) {
+	m := newMachine(t, "plugin = eosio::chain_api_plugin\nplugin = eosio::net_api_plugin\n"+
+		"http-category-address = chain_ro,0.0.0.0:8888\nhttp-category-address = net_ro,0.0.0.0:8890\n")
+	m.inContainer("", "1/tcp 127.0.0.1:1")
+	n, err := m.options.Find(m.system)
+	must(t, err)
+	ctr := &container{}
+	ctr.NetworkSettings.Networks = map[string]network{"chain": {IPAddress: "172.18.0.2"}}
+	api := endpoints(n, ctr)
+	p := &Plan{Node: *n, api: api, record: &Record{ChainAPI: api.chain}}
+	if got, want := p.netAPI().Address, "172.18.0.2:8890"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestDetachKnowsThePeersOfAContainerByItsNames(t *testing.T) {
 	const refusal = "would receive no blocks"
 	in := func(name, status, networkName string, aliases ...string) container {

@@ -149,7 +149,7 @@ func (s oldSetup) checkProviders(ctx context.Context, r *Record, signsWith func(
 
 // checkKeosd makes sure that the old node's keosd can sign with a key.
 func (r *Record) checkKeosd(ctx context.Context, url, key string) error {
-	if r.Owner.Container != "" { // its addresses mean something else on the host
+	if r.startsContainer() { // its addresses mean something else on the host
 		return nil
 	}
 	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")

@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -56,10 +57,7 @@ func (m *move) checkPeersOfMember(ctx context.Context, now *survey) error {
 
 // netAPI returns where the old node lists its connections, if it does.
 func (p *Plan) netAPI() Endpoint {
-	if address := p.Node.Endpoint("net_ro"); address != "" && !p.Node.Isolated {
-		return Endpoint{Address: address}
-	}
-	return p.record.ChainAPI
+	return cmp.Or(p.api.net, p.record.ChainAPI)
 }
 
 func (m *move) checkPeersOfOldNode(ctx context.Context, now *survey) error {
@@ -123,7 +121,7 @@ func withoutListeners(ctx context.Context, peers, listeners []string) []string {
 // container or a command line, whose ports attach has carried over.
 func (m *move) keepsP2PPort(setup oldSetup) bool {
 	const option = "p2p-listen-endpoint"
-	if m.r.Owner.Container != "" || setup.line.mentions(option) {
+	if m.r.startsContainer() || setup.line.mentions(option) {
 		return true
 	}
 	own, _ := m.ownNode() // without it, no port is known to be kept

@@ -59,7 +59,7 @@ func (m *move) planKeep(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 	}
-	lines := m.r.detachSummary(true)
+	lines := append(m.r.detachSummary(true), m.notes...)
 	if m.r.Step != Attached || m.r.Program == "" {
 		return lines, nil
 	}

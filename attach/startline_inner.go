@@ -35,6 +35,12 @@ func (r *Record) startTarget() (target *Record, flags []string) {
 	return &copied, flags
 }
 
+// startsContainer reports whether the old node's owner is a container, or a command that starts one.
+func (r *Record) startsContainer() bool {
+	target, _ := r.startTarget()
+	return target.Owner.Container != ""
+}
+
 // seesOwnersTargets reports whether this user sees the same units and containers as the start command.
 func (r *Record) seesOwnersTargets() bool {
 	return r.runsAsRoot(r.nodeCommand(r.Owner.Start)) || r.Manager.UID == os.Geteuid()
