@@ -15,6 +15,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/usertext"
 )
 
@@ -133,8 +134,16 @@ func ReadFile(file string) (string, error) {
 	return string(usertext.Decode([]byte(content))), err
 }
 
+// ReadWhole is ReadFile for files that may be long, such as a config.ini with a list of accounts.
+func ReadWhole(file string) (string, error) {
+	content, err := readUpTo(file, textlimit.MaxSize)
+	return string(usertext.Decode([]byte(content))), err
+}
+
 // ReadRaw reads the start of a file. It never blocks on a named pipe or a zero-size kernel file.
-func ReadRaw(file string) (string, error) {
+func ReadRaw(file string) (string, error) { return readUpTo(file, maxFileBytes) }
+
+func readUpTo(file string, limit int64) (string, error) {
 	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err
@@ -143,6 +152,6 @@ func ReadRaw(file string) (string, error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes))
+	text, err := io.ReadAll(io.LimitReader(f, limit))
 	return string(text), err
 }

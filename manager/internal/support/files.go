@@ -16,7 +16,7 @@ func (l *Log) ConfigFiles() []wire.SupportFile {
 	if !c.HasNode() {
 		return files
 	}
-	text, err := secrets.ReadFile(nodeConfigFile(c))
+	text, err := secrets.ReadWhole(nodeConfigFile(c))
 	return append(files,
 		l.file("nodeos-args.txt", listOptions(nodeargs.Parse(c.Node.Args).Settings()), nil),
 		l.optionsFile("config.ini", text, err))

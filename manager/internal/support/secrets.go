@@ -42,7 +42,7 @@ func secretsOf(c *config.Config) []string {
 	keyFile := filepath.Join(c.Manager.Home, finalizerkey.File)
 	template, _ := c.Template()
 	for _, file := range []string{template, keyFile, nodeConfigFile(c)} {
-		text, _ := secrets.ReadFile(file) // the file may not exist
+		text, _ := secrets.ReadWhole(file) // the file may not exist
 		for line := range strings.Lines(text) {
 			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
 			settings = append(settings, parsed...)
