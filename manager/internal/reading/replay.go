@@ -100,6 +100,9 @@ func (r *Reading) replayGaps(ctx context.Context, n Node) {
 			self: r.cfg.Settings().Manager.ID, limit: r.cfg.Settings().Reader.MaxReplay, now: time.Now(),
 		}
 		in.state, _ = r.cfg.State()
+		if len(in.child.last.Gaps) == 0 {
+			r.replayBlocker.Store(nil)
+		}
 		if gaps := p.plan(in); len(gaps) > 0 {
 			r.replay(ctx, &p, gaps)
 		}

@@ -82,3 +82,22 @@ func TestEachGapGetsOneReplay(t *testing.T) {
 		}
 	})
 }
+
+func TestANewGapDoesNotInheritTheObstacleOfAFilledOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.admit(t)
+		r.pass(2*replayRetryDelay, func() {
+			r.oldestLog = 100
+			r.says.Gaps = []wire.BlockRange{{From: 10, To: 20}}
+		})
+		if got := r.Status().FillError; !strings.Contains(got, "blocks 10 to 20") {
+			t.Fatalf("got %q, want the obstacle of blocks 10 to 20", got)
+		}
+		r.pass(2*replayRetryDelay, func() { r.says.Gaps = nil })
+		r.pass(storeFillDelay/2, func() { r.says.Gaps = []wire.BlockRange{{From: 200, To: 220}} })
+		if got := r.Status().FillError; got != "" {
+			t.Errorf("got %q, want no obstacle", got)
+		}
+	})
+}
