@@ -102,13 +102,14 @@ func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKey
 		files = append(files, spec.Job{Spec: job})
 	}
 	sender := action.New(action.Config{Node: api, Dir: c.Jobs.Dir, BlockKeys: func() []string { return blockKeys }})
+	sendsActions := c.HasNode() && !c.Manager.Reader
 	for _, job := range runnableHere(c, files) {
 		v := Verdict{Subject: job.Spec.ID, Passed: "its definition is valid"}
 		if job.Command != nil {
 			v = v.withCommandChecked(ctx, c, job, specs)
 		}
 		switch {
-		case job.Spec.Kind != fsm.JobAction || !c.HasNode() || v.Problem != "":
+		case job.Spec.Kind != fsm.JobAction || !sendsActions || v.Problem != "":
 		case api == nil:
 			v.Unchecked = "its key and permission can only be checked against the chain"
 		default:
