@@ -108,6 +108,11 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	if w.bases, err = r.bases(ctx, id, src, present); err != nil {
 		return nil, err
 	}
+	if len(src.Bases) > 0 && len(w.bases) == 0 { // all are gone or damaged, so none has shown the chain
+		if err := r.checkSameChain(ctx, src.Meta.ChainID); err != nil {
+			return nil, err
+		}
+	}
 	limitOrigins(w.bases, id)
 	var known map[uint32]record
 	w.journal, known = r.openJournal(id)

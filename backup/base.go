@@ -162,7 +162,7 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 }
 
 // checkSameChain returns ErrChain if the repository holds another chain's backups. All backups in a repository belong
-// to the same chain, so checking one is enough.
+// to the same chain, so checking one that is readable and names its chain is enough.
 func (r *Repository) checkSameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {
@@ -170,12 +170,14 @@ func (r *Repository) checkSameChain(ctx context.Context, chainID string) error {
 		}
 		m, err := r.manifest(ctx, manifestsPrefix, strings.TrimPrefix(object.Name, manifestsPrefix))
 		if damage := (*Damage)(nil); errors.Is(err, ErrNotFound) || errors.As(err, &damage) {
-			return nil
+			continue
 		}
 		if err != nil {
 			return err
 		}
-		return m.checkChain(chainID)
+		if m.Meta.ChainID != "" || chainID == "" {
+			return m.checkChain(chainID)
+		}
 	}
 	return nil
 }
