@@ -373,3 +373,17 @@ func TestALinkIsFollowedIfTheNodeItselfIsInAFolderNamedFinalizers(t *testing.T) 
 		t.Errorf("got %d files, want 2: the state and the block log", got)
 	}
 }
+
+// TestListedFileBehindDanglingLink: a file that Source.Files names must not be left out because its link leads nowhere.
+func TestListedFileBehindDanglingLink(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "blocks.index"), noise(1, 10))
+	if err := os.Symlink(filepath.Join(dir, "unmounted"), filepath.Join(dir, "blocks.log")); err != nil {
+		t.Fatal(err)
+	}
+	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
+	src := backup.Source{Dir: dir, Files: []string{"blocks.index", "blocks.log"}, Meta: meta("a")}
+	if _, err := r.Backup(t.Context(), "one", src, nil); !errors.Is(err, backup.ErrSource) {
+		t.Errorf("got %v, want ErrSource", err)
+	}
+}

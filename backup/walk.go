@@ -112,6 +112,7 @@ func (w *walker) visit(p, diskPath string, d fs.DirEntry) error {
 	}
 	if errors.Is(err, fs.ErrNotExist) { // deleted since the listing, or a dangling symlink
 		w.log.Warn("left out of the backup", "path", p, "reason", err)
+		delete(w.matched, p)
 		return nil
 	}
 	if err != nil {
