@@ -9,6 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/serving"
 )
 
 // The cluster is bound to the chain of the first node that reports one, and a node on another chain is unfit. An
@@ -64,6 +65,12 @@ func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder 
 // onChain reports whether a live member's node is known to be on a chain.
 func onChain(p health.Peer, id string) bool {
 	return p.Alive && p.Report.Chain != "" && strings.HasPrefix(id, p.Report.Chain)
+}
+
+// onOtherChain reports whether the local node is known to be on a chain other than the cluster's. Its blocks then say
+// nothing about ours, although a test network has the same slots, and often the same account.
+func (m *Manager) onOtherChain(s *fsm.State) bool {
+	return m.node != nil && !serving.OnChain(s.Cluster.ChainID, m.node.View().ChainID)
 }
 
 // wrongChainReason explains why a node that reports this chain id prefix is unfit.

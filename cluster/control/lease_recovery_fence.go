@@ -157,6 +157,7 @@ func (m *Manager) oldGroupResumed(in leaseInput) bool {
 		return false
 	}
 	_, _, seenHere := m.seenBlocks.foreign(s) // a report covers only the last round
+	seenHere = seenHere && !m.onOtherChain(s)
 	_, reported := foreignBlock(s, in.peers, in.now)
 	return seenHere || reported
 }

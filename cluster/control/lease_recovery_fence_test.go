@@ -88,3 +88,16 @@ func TestSurvivorYields(t *testing.T) {
 		}
 	}
 }
+
+func TestBlocksOfAnotherChainAreNotTheOldGroups(t *testing.T) {
+	s, peers := world()
+	s.Lease = fsm.Lease{Epoch: 3, First: 90, Last: 95, Released: true}
+	m := newMachine(t, newGroup(s, peers), "a", incA)
+	m.Saw(blockOf(102), "bp")
+	for chainID, want := range map[string]bool{s.Cluster.ChainID: true, defaultChain: false} {
+		m.node.view.ChainID = chainID
+		if got := m.oldGroupResumed(m.leaseInput(s, 0)); got != want {
+			t.Errorf("on the chain %s: got %t, want %t", chainID, got, want)
+		}
+	}
+}

@@ -68,6 +68,9 @@ func (c *doubleSignWatcher) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	c.fromLog = nil
 	c.epoch = s.Lease.Epoch
 	c.mu.Unlock()
+	if c.onOtherChain(s) {
+		return 0, nil
+	}
 	c.checkLoggedBlocks(ctx, s, heard)
 	if len(pending)+len(c.recent) == 0 {
 		return 0, nil

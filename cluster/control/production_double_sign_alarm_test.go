@@ -139,3 +139,27 @@ func TestBlockBetweenTwoLeases(t *testing.T) {
 		})
 	}
 }
+
+// TestBlocksOfAnotherChainAreNoDoubleSigning: a test network has the same slots, and often the same account.
+func TestBlocksOfAnotherChainAreNoDoubleSigning(t *testing.T) {
+	for name, c := range map[string]struct {
+		chainID   string
+		wantAlarm bool
+	}{
+		"another chain":    {strings.Repeat("d2", 32), false},
+		"our chain":        {strings.Repeat("c1", 32), true},
+		"an unknown chain": {"", true},
+	} {
+		s, peers := world()
+		peers["a"] = health.Peer{Alive: true, Seen: testNow, Report: health.Report{Incarnation: incA, Signed: blockOf(103)}}
+		m := newMachine(t, newGroup(s, peers), "b", incB)
+		m.group.Answers = map[string][]chain.Block{"a": {blockOf(103)}}
+		m.node.view.ChainID = c.chainID
+		m.Saw(chain.Block{Slot: 103, Num: 7}, "bp")
+		m.reconcile(t, m.watch)
+		sealed := m.gate.View().Sealed
+		if (sealed != "") != c.wantAlarm || (m.Doubled() > 0) != c.wantAlarm {
+			t.Errorf("%s: got the seal %q and %d doubled blocks, want an alarm: %t", name, sealed, m.Doubled(), c.wantAlarm)
+		}
+	}
+}
