@@ -217,7 +217,9 @@ func (c *presenceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 	now := c.now()
 	var errs error
 	for _, id := range s.MemberIDs() {
-		if n, ok := planPresence(s.Incident(fsm.MemberLost, id), id, peers[id], expectedSince(s, id, c.since), now); ok && id != c.id {
+		n, changed := planPresence(s.Incident(fsm.MemberLost, id), id, peers[id], expectedSince(s, id, c.since), now)
+		losesItself := id == c.id && n.Name == fsm.MemberLost
+		if changed && !losesItself {
 			errs = errors.Join(errs, Propose(ctx, c.cluster, n, ""))
 		}
 	}

@@ -260,3 +260,16 @@ func TestNewMemberIsNotLost(t *testing.T) {
 		}
 	}
 }
+
+func TestALostMemberThatReturnsAsTheLeaderIsBack(t *testing.T) {
+	g := newGroup(world())
+	m := newMachine(t, g, "a", incA)
+	lost := fsm.NoteIncident{Name: fsm.MemberLost, Subject: "a", Text: "gone", Since: chain.Slot(50).UnixMilli()}
+	if _, err := g.Propose(t.Context(), lost, ""); err != nil {
+		t.Fatal(err)
+	}
+	m.reconcile(t, &presenceLeader{Manager: m.Manager, since: testNow})
+	if got := g.State.Incident(fsm.MemberLost, "a").Kind; got != fsm.MemberBack {
+		t.Errorf("got %s as its newest line, want %s", got, fsm.MemberBack)
+	}
+}
