@@ -250,6 +250,7 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		"it hears the others":           {atSlot(200), 0},
 		"it is deaf while they produce": {deaf("a"), 0},
 		"and the lease is vacant":       {all(deaf("a"), leaseReleased), 1},
+		"but a relay has no lease":      {all(deaf("a"), leaseReleased, func(c *scene) { c.first.NoProducer = true }), 0},
 	}.check(t, unchanged, func(c *scene) (attempts int) {
 		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
 		c.reconcile(t, &noGossipLeader{Manager: c.Manager, since: timeOf(90)})

@@ -28,7 +28,7 @@ func (*noGossipLeader) Name() string { return "deaf" }
 func (c *noGossipLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	address := c.cluster.Peers()[c.id].Report.DeafAt
 	tenure := noGossipTenure
-	if vacant(s, c.slotNow()) {
+	if !c.first.NoProducer && vacant(s, c.slotNow()) {
 		tenure = noGossipTenureVacant
 	}
 	if address == "" || c.now().Sub(c.since) < tenure {
