@@ -126,7 +126,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 		}
 	}
 	for _, l := range in.Loggers {
-		var to []string
+		to := []string{} // nil would be encoded as null, which nodeos refuses
 		for _, name := range l.Appenders {
 			target, ok := alias[name]
 			if kind := refusedAppenders[name]; kind != "" {

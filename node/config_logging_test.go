@@ -27,6 +27,19 @@ func TestTheDefaultLoggerCannotBeDisabled(t *testing.T) {
 	}
 }
 
+// nodeos does not start if a list in logging.json is null (fc's source, variant.cpp).
+func TestALoggerWithoutAppendersGetsAnEmptyList(t *testing.T) {
+	for _, addition := range []string{
+		`{"loggers": [{"name": "http_plugin", "appenders": []}]}`,
+		`{"loggers": [{"name": "http_plugin", "level": "off"}]}`,
+	} {
+		text := must[[]byte](t)(BuildLogging([]byte(addition)))
+		if got := bytes.Count(text, []byte(`"appenders": []`)); got != 1 {
+			t.Errorf("%s: got %d empty lists of appenders, want 1", addition, got)
+		}
+	}
+}
+
 // Otherwise a reload between releases would leave nodes unable to sign.
 func TestLoggingIsAsReleased(t *testing.T) {
 	both := append(must[[]byte](t)(BuildLogging(nil)), must[[]byte](t)(BuildLeapLogging(nil))...)
