@@ -111,6 +111,11 @@ func (l *Lock) Orphan() int {
 // activity, and waits. A nodeos whose manager is gone writes a clean state and then dies of SIGPIPE (fact 13). clean is
 // false if SIGKILL was needed. An error means that waiting failed, and no node may then be started.
 func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Logger) (clean bool, err error) {
+	return l.reap(ctx, hang.Limits{Still: stopTimeout, Whole: defaultStopLimit}, log)
+}
+
+// reap is Reap with the given limits for the stop.
+func (l *Lock) reap(ctx context.Context, limits hang.Limits, log *slog.Logger) (clean bool, err error) {
 	l.mu.Lock()
 	child := l.content.Child
 	l.mu.Unlock()
@@ -130,9 +135,9 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 	if err == nil && !gone {
 		log.Warn("a node of an earlier manager is still alive, stopping it", "pid", child.PID)
 		_ = unix.PidfdSendSignal(fd, unix.SIGTERM, nil, 0)
-		if gone, err = waitWhileActive(ctx, fd, child.PID, stopTimeout); err == nil && !gone {
+		if gone, err = waitWhileActive(ctx, fd, child.PID, limits); err == nil && !gone {
 			clean = false
-			log.Warn("node of an earlier manager does not stop, killing it", "pid", child.PID, "after", stopTimeout)
+			log.Warn("node of an earlier manager does not stop, killing it", "pid", child.PID, "after", limits.Still)
 			_ = unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0)
 			gone, err = waitPidfd(ctx, fd, time.Minute)
 		}
@@ -148,10 +153,10 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 }
 
 // waitWhileActive waits for a signaled process to exit, as long as it shows activity.
-func waitWhileActive(ctx context.Context, fd, pid int, idleTimeout time.Duration) (gone bool, err error) {
-	wait := hang.NewDetector(hang.Limits{Still: idleTimeout, Whole: defaultStopLimit}, pid, time.Now())
+func waitWhileActive(ctx context.Context, fd, pid int, limits hang.Limits) (gone bool, err error) {
+	wait := hang.NewDetector(limits, pid, time.Now())
 	for !gone && err == nil && wait.Check(time.Time{}) == "" {
-		gone, err = waitPidfd(ctx, fd, pollInterval(idleTimeout))
+		gone, err = waitPidfd(ctx, fd, pollInterval(limits.Still))
 	}
 	return gone, err
 }

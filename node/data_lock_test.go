@@ -1,8 +1,10 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -45,5 +47,34 @@ func TestARecordedPIDMayBelongToAnyThreadAfterAReboot(t *testing.T) {
 		if err := lock.Release(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestTheStopLimitAppliesToAnOrphan(t *testing.T) {
+	orphan := exec.CommandContext(t.Context(), "sh", "-c", "trap '' TERM; echo; exec sleep 600")
+	stdout, err := orphan.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := orphan.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = orphan.Wait() })
+	must[int](t)(stdout.Read(make([]byte, 1))) // it now ignores SIGTERM
+
+	pipeline := NewPipeline(PipelineConfig{})
+	defer pipeline.Close()
+	s := must[*Supervisor](t)(New(Config{
+		ConfigDir: t.TempDir(), DataDir: t.TempDir(), Path: "nodeos", Pipeline: pipeline,
+		Ready: func(context.Context) error { return nil }, StopTimeout: time.Hour, StopLimit: time.Millisecond,
+	}))
+	defer func() { _ = s.Close() }()
+	if err := s.lock.SetChild(orphan.Process.Pid); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if err := s.reapOrphan(ctx); err != nil {
+		t.Errorf("got %v, want the orphan to be killed at the stop limit", err)
 	}
 }

@@ -431,7 +431,7 @@ func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	if s.lock.Orphan() != 0 {
 		s.set(func(st *Status) { st.State = StateStopping })
 	}
-	_, err := s.lock.Reap(ctx, s.currentTuning().StopTimeout, s.log)
+	_, err := s.lock.reap(ctx, s.currentTuning().stopLimits(), s.log)
 	return err
 }
 

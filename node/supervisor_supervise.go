@@ -197,7 +197,7 @@ func (v *supervision) terminate() {
 	v.s.log.Info("stopping the node", "pid", v.node.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 	_ = v.node.Signal(syscall.SIGTERM)
 	v.termTick.Reset(v.s.cfg.TermEvery)
-	v.detector = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, v.node.PID(), time.Now())
+	v.detector = hang.NewDetector(t.stopLimits(), v.node.PID(), time.Now())
 	v.checkTick.Reset(pollInterval(t.StopTimeout))
 }
 

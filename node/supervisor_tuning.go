@@ -1,6 +1,10 @@
 package node
 
-import "time"
+import (
+	"time"
+
+	"roundtable/internal/lib/hang"
+)
 
 // Tuning holds the Supervisor settings that may change while it runs.
 type Tuning struct {
@@ -20,6 +24,11 @@ func (t Tuning) withDefaults() Tuning {
 	setDefault(&t.StartLimit, 6*time.Hour)
 	t.Budget = t.Budget.withDefaults()
 	return t
+}
+
+// stopLimits returns the limits after which a stopping node is killed.
+func (t Tuning) stopLimits() hang.Limits {
+	return hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}
 }
 
 // Tune replaces the whole tuning; zero fields get their defaults. A shutdown or a restart delay in progress keeps its
