@@ -134,6 +134,7 @@ func (w *lineWriter) split(p []byte) uint64 {
 		}
 	}
 	if len(allowed) < len(p) {
+		w.truncated = true
 		w.fail(fmt.Errorf(`the command printed more than %d bytes; raise "output" in [command]`, w.limit))
 	}
 	return w.size
@@ -154,6 +155,9 @@ func (w *lineWriter) hidePEMKey() {
 }
 
 func (w *lineWriter) endLine() {
+	if w.truncated { // drop the last word: redaction would not recognize the beginning of a secret
+		w.line = w.line[:bytes.LastIndexAny(w.line, " \t\"")+1]
+	}
 	w.hidePEMKey()
 	_, _ = io.WriteString(w.log, string(w.line)+"\n") // the log never fails
 	if deniedPattern.Match(w.line) {

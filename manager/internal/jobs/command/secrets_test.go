@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -224,5 +225,26 @@ func TestTheBodyOfAnUnknownPEMKeyIsHidden(t *testing.T) {
 	expect(t, got, fsm.EndError, "failed")
 	if all := got.Text + r.log.String(); strings.Contains(all, planted) {
 		t.Errorf("got %q, want it without the key", all)
+	}
+}
+
+func TestASecretThatIsCutOffIsNotLogged(t *testing.T) {
+	const half = len(planted) - 2
+	for name, c := range map[string]struct {
+		before int // bytes before the secret
+		limit  uint64
+	}{
+		"by the output limit": {1024 - half, 1024},
+		"by the line limit":   {maxLineBytes - half, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.command.Output = c.limit
+			r.command.Env = map[string]string{"PASSWORD": planted}
+			r.shell(t.Context(), `printf "%$1s%s\n" 'login ' "$PASSWORD"`, strconv.Itoa(c.before))
+			if got := strings.TrimSpace(r.log.String()); got != "login" {
+				t.Errorf("got the log %q, want %q", got, "login")
+			}
+		})
 	}
 }
