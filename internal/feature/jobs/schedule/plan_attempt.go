@@ -137,7 +137,7 @@ func (l *planner) dueAgain(j fsm.Job) bool {
 func (l *planner) unclaimedTooLong(j fsm.Job) bool {
 	waited := l.millis() - j.Firing.Started
 	if j.Spec.Late != 0 {
-		return waited > max(j.Spec.Late, 2*maxTurnWait)
+		return waited > 2*maxTurnWait && l.pastLate(j)
 	}
 	return waited > 2*maxTurnWait && l.dueAgain(j)
 }

@@ -309,6 +309,23 @@ func TestWorkersTakeTurns(t *testing.T) {
 	}
 }
 
+func TestLateCountsFromTheDueTimeOfAWorkersRun(t *testing.T) {
+	b := newBench(t, fsm.JobSchedule{Every: 60_000}, byWorker, func(s *fsm.JobSpec) { s.Late = 20_000 })
+	b.pass(75 * time.Second)
+	b.apply("a", fsm.PutWorker{Name: "w", Can: []string{"index"}})
+	b.settle()
+	b.pass(4 * time.Second)
+	b.settle()
+	if b.job().Firing == nil {
+		t.Fatal("got no run 19s after its due time, want one that waits for a claim")
+	}
+	b.pass(2 * time.Second)
+	b.settle()
+	if got := lastResult(b.job()).Outcome; got != fsm.JobSkipped {
+		t.Errorf("got the outcome %q 21s after the due time, want %q", got, fsm.JobSkipped)
+	}
+}
+
 func TestLostAttempts(t *testing.T) {
 	for _, c := range []struct {
 		worker  bool
