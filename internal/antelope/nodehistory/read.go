@@ -10,6 +10,7 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/textfile"
 )
 
 // Node holds the inputs that determine which history a node keeps.
@@ -39,7 +40,7 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Node {
 }
 
 func readINI(path string) ([]nodeargs.Setting, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

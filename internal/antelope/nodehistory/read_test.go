@@ -145,3 +145,31 @@ func TestRead(t *testing.T) {
 		})
 	}
 }
+
+func TestATemplateWithAByteOrderMarkStillNamesTheFolders(t *testing.T) {
+	dir := t.TempDir()
+	template := filepath.Join(dir, "template.ini")
+	if err := os.WriteFile(template, []byte("\ufeff# relay\nstate-history-dir = /ship\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := Load(dir, dir, template, nil).Dirs.StateHistory; got != "/ship" {
+		t.Errorf("got the state history in %q, want /ship", got)
+	}
+}
+
+func TestATraceIndexOfZerosHasNoBlocks(t *testing.T) {
+	dir := t.TempDir()
+	sound := append(le.AppendUint32(nil, traceVersion), make([]byte, blockEntrySize)...)
+	le.PutUint32(sound[4+1+32:], 9)
+	for name, content := range map[string][]byte{
+		"trace_index_0000000000-0000000010.log": sound,
+		"trace_index_0000000010-0000000020.log": make([]byte, 100),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := lastTrace(dir); got != 9 || err != nil {
+		t.Errorf("got block %d and error %v, want block 9", got, err)
+	}
+}

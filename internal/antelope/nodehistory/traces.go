@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // The index format of a trace slice (docs/design/nodeos.md, fact 70): a version, then entries prefixed by their kind.
@@ -51,7 +53,7 @@ func firstTrace(dir string) uint32 {
 // lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a partially written last entry.
 func lastInSlice(path string) (last uint32, err error) {
 	b, err := os.ReadFile(path)
-	if err != nil || len(b) < 4 {
+	if err != nil || len(b) < 4 || nodedirs.IsBlank(path) { // a power loss leaves zeros
 		return 0, err
 	}
 	if version := binary.LittleEndian.Uint32(b); version != traceVersion {
