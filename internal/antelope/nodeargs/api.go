@@ -8,9 +8,13 @@ import (
 // HasPlugin reports whether the settings enable a plugin, such as "chain_api_plugin".
 func HasPlugin(settings []Setting, name string) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
-		names := strings.FieldsFunc(s.Value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })
-		return s.Key == "plugin" && slices.Contains(names, "eosio::"+name)
+		return s.Key == "plugin" && slices.Contains(pluginNames(s.Value), "eosio::"+name)
 	})
+}
+
+// pluginNames splits the value of a "plugin" option.
+func pluginNames(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })
 }
 
 // Category is a group of nodeos API endpoints, which http-category-address can bind to a separate address.

@@ -2,6 +2,7 @@ package nodeargs
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -43,5 +44,5 @@ func FindRejection(output string) *Rejection {
 
 // IsAbout reports whether a setting is the rejected one.
 func (r *Rejection) IsAbout(s Setting) bool {
-	return s.Key == r.Option && strings.Contains(s.Value, r.Value)
+	return s.Key == r.Option && (r.Value == "" || slices.Contains(pluginNames(s.Value), r.Value))
 }

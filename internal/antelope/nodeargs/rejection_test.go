@@ -23,3 +23,16 @@ func TestFindRejectionInRecordedExits(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnknownPluginIsMatchedByItsWholeName(t *testing.T) {
+	why := FindRejection("unable to find plugin: eosio::chain_api\n")
+	for value, want := range map[string]bool{
+		"eosio::chain_api":                   true,
+		"eosio::net_plugin,eosio::chain_api": true,
+		"eosio::chain_api_plugin":            false,
+	} {
+		if got := why.IsAbout(Setting{Key: "plugin", Value: value}); got != want {
+			t.Errorf("plugin = %s: got %t, want %t", value, got, want)
+		}
+	}
+}
