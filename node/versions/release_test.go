@@ -209,3 +209,18 @@ func TestAnArchiveBelowAFolderNamedReposIsNoRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestAChecksumFileOfAPrivateReleaseIsCalledByItsName(t *testing.T) {
+	body := nodeos("v1.2.2")
+	token := filepath.Join(t.TempDir(), "token")
+	write(t, token, []byte("s3cret\n"), 0o600)
+	g := serveRelease(t)
+	const numbered = "/api/v3/repos/eos/spring/releases/assets/4711"
+	g.add(numbered, []byte(sumOf(body)+"  nodeos\n"))
+	g.release = []map[string]any{{"name": "SHA256SUMS", "url": g.URL + numbered}}
+	g.asset("nodeos", body, "")
+	req := Request{Tag: "v1.2.2", Source: g.URL + "/api/v3/repos/eos/spring", TokenFile: token}
+	if a, err := home(t, trustServer(g.server)).Resolve(t.Context(), req); err != nil || a.By != "SHA256SUMS" {
+		t.Errorf("got a checksum from %q and error %v, want one from SHA256SUMS", a.By, err)
+	}
+}

@@ -174,7 +174,7 @@ func (h *Home) publishedChecksum(
 			return "", "", err
 		}
 		if sum := findSum(string(text), a.Name); sum != "" {
-			return sum, path.Base(from.url.Path), nil
+			return sum, path.Base(from.Name), nil
 		}
 	}
 	if a.How != HowFile { // checkLocalAsset has checked local files
