@@ -50,9 +50,9 @@ func (p Proc) Mount(path string) (point string, volatile bool) {
 // maxLinks is the kernel's limit on the symbolic links in one path.
 const maxLinks = 40
 
-// followAbsoluteLinks replaces each absolute link in a path of the process whose root folder is root. The kernel would
-// look for the link's target on the host instead. A part that cannot be read as a link stays as it is.
-func followAbsoluteLinks(root, path string) string {
+// followLinks replaces each link in a path of the process whose root folder is root. The kernel would look for an
+// absolute link's target on the host instead. A part that cannot be read as a link stays as it is.
+func followLinks(root, path string) string {
 	done := "/"
 	rest := strings.Split(path, "/")
 	for links := 0; len(rest) > 0; {
@@ -62,9 +62,12 @@ func followAbsoluteLinks(root, path string) string {
 			continue
 		}
 		target, err := os.Readlink(filepath.Join(root, done))
-		if err == nil && filepath.IsAbs(target) && links < maxLinks {
+		if err == nil && links < maxLinks {
 			links++
-			done = "/"
+			done = filepath.Dir(done)
+			if filepath.IsAbs(target) {
+				done = "/"
+			}
 			rest = append(strings.Split(target, "/"), rest...)
 		}
 	}

@@ -241,8 +241,8 @@ func (p Proc) readConfig(n *Node) error {
 	readable := config
 	if n.pathMap != nil {
 		n.root = p.path(n.PID, "root")
-		n.data = followAbsoluteLinks(n.root, n.data)
-		config = followAbsoluteLinks(n.root, config)
+		n.data = followLinks(n.root, n.data)
+		config = followLinks(n.root, config)
 		readable = filepath.Join(n.root, config)
 	}
 	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(n.data)

@@ -203,3 +203,17 @@ func TestALinkedDataFolderIsFollowedInsideTheContainer(t *testing.T) {
 		})
 	}
 }
+
+func TestARelativeLinkIntoAVolumeIsFollowedInsideTheContainer(t *testing.T) {
+	h := newHost(t)
+	h.write("proc/self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n")
+	h.process("50", "/", "/root", []string{"HOME=/root"}, "/usr/bin/nodeos", "--data-dir", "/opt/data")
+	h.link("proc/50/ns/mnt", "mnt:[2]")
+	h.link("proc/50/root", h.root+"/merged")
+	h.write("proc/50/mountinfo", "90 80 0:52 / / rw - overlay overlay rw\n"+
+		"92 90 8:1 /srv/chain /fast rw - ext4 /dev/sda1 rw\n")
+	h.link("merged/opt/data", "../fast")
+	if n, err := h.proc().At(50); err != nil || n.DataDir != "/srv/chain" {
+		t.Errorf("got the data folder %q and error %v, want /srv/chain", n.DataDir, err)
+	}
+}
