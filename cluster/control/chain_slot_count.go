@@ -158,7 +158,7 @@ func (c *countController) markCorrected(s *fsm.State, first chain.Slot) {
 // SettleWindow, each member corrects a window at most once.
 func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slot]bool) fsm.Command {
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
-	for _, w := range s.Round.Windows {
+	for _, w := range recountableWindows(s) {
 		final := s.Round.IsFinal(w.First)
 		leftToHolder := final || (corrected[w.First] && !canSettle)
 		if w.First.WindowLast() > c.final || (leftToHolder && !holds) {
@@ -178,7 +178,7 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 // planOrphaned recounts a window that has lost blocks in a fork switch. Without instant finality, the final count would
 // show that only after our next window.
 func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
-	for _, w := range s.Round.Windows {
+	for _, w := range recountableWindows(s) {
 		if s.Round.IsFinal(w.First) || c.head <= w.First.WindowLast() {
 			continue
 		}
@@ -187,6 +187,11 @@ func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
 		}
 	}
 	return fsm.Window{}, false
+}
+
+// recountableWindows omits the stored windows of former producers, for which the state refuses a new count.
+func recountableWindows(s *fsm.State) []fsm.Window {
+	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool { return !s.Cluster.Ours(w.Producer) })
 }
 
 // recount recounts our slots in a window; false if the node does not know them all.

@@ -25,6 +25,7 @@ func TestPlanRecount(t *testing.T) {
 		"with an old member, again": {version: 5, lib: 131, before: true},
 	} {
 		s := fsm.New()
+		s.Cluster.Producers = []string{"bp"}
 		s.Members = map[string]fsm.Member{"a": {EntryVersion: tc.version}}
 		s.Round.Windows = []fsm.Window{signed}
 		if tc.final {
@@ -56,5 +57,24 @@ func TestPlanGap(t *testing.T) {
 		if got, _ := planGap(s, tc.now, next.First, owner, signed); got.Gap != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
+	}
+}
+
+// The state refuses such a window, so proposing it again and again would stop all counting.
+func TestAWindowOfARemovedProducerIsNotRecounted(t *testing.T) {
+	s := fsm.New()
+	s.Cluster.Producers = []string{"bp"}
+	s.Round.Windows = []fsm.Window{
+		{Producer: "removed", First: 120, Due: 12, Signed: 12},
+		{Producer: "bp", First: 132, Due: 12, Signed: 12},
+	}
+	noBlocks := func(_, _ chain.Slot) (int, bool) { return 0, true }
+	local := localChain{head: 200, final: 200, signed: noBlocks}
+	want := fsm.Window{Producer: "bp", First: 132, Due: 12, Missed: 12}
+	if got := planRecount(s, local, true, nil); got != (fsm.SettleWindow{Window: want}) {
+		t.Errorf("irreversible: got %+v, want %+v", got, want)
+	}
+	if got, _ := planOrphaned(s, local); got != want {
+		t.Errorf("after a fork switch: got %+v, want %+v", got, want)
 	}
 }
