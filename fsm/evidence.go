@@ -55,6 +55,26 @@ func (o Operation) partAt(name, member string) Part {
 // confirmOverlay forgets the previous overlay once all nodes run the current one, even if no single rollout completed.
 // Otherwise the next bad configuration file would cause the current overlay to be discarded.
 func (s *State) confirmOverlay() {
+	if s.overlayIsComplete() {
+		s.Cluster.Proven = nil
+	}
+}
+
+// confirmOnRemovalSince is the first entry version in which removing a member can confirm the overlay.
+const confirmOnRemovalSince = 12
+
+// confirmOverlayAfterRemoval confirms an overlay that only the removed member lacked.
+func (s *State) confirmOverlayAfterRemoval() {
+	if !s.overlayIsComplete() {
+		return
+	}
+	if s.useVersion(confirmOnRemovalSince) {
+		s.Cluster.Proven = nil
+	}
+}
+
+// overlayIsComplete reports whether an unconfirmed overlay has passed a health check and runs on all nodes.
+func (s *State) overlayIsComplete() bool {
 	missingOverlay := func(id string) bool {
 		runs := s.Homes[id].Runs
 		return s.Members[id].HasNode() && (runs.Overlaid != s.Cluster.Overlaid || runs.Offers != "")
@@ -62,9 +82,7 @@ func (s *State) confirmOverlay() {
 	passedCheck := func(o Operation) bool {
 		return o.Kind == KindRollout && o.Roll.OnEvidence && o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0
 	}
-	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedCheck) &&
+	return s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedCheck) &&
 		!slices.ContainsFunc(s.MemberIDs(), missingOverlay) &&
-		!slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
-		s.Cluster.Proven = nil
-	}
+		!slices.ContainsFunc(s.RunningOperations(), Operation.Rolling)
 }

@@ -64,3 +64,18 @@ func TestAnOverlayOnAllNodesIsProvenWithoutAWholeRollout(t *testing.T) {
 		t.Errorf("got the way back to %q, want none", *s.Cluster.Proven)
 	}
 }
+
+func TestAnOverlayIsProvenOnceTheLastNodeWithoutItIsRemoved(t *testing.T) {
+	const since = confirmOnRemovalSince
+	old := overlayRead(must(t, withVersions(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
+	behind := Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Overlaid: old.Cluster.Overlaid}
+	old = playRollout(t, must(t, old, PutHome{"c", behind}), "restart b, ok b, failed")
+	runs := Runs{Tag: "v1.0.0", Config: "c2", Overlaid: old.Cluster.Overlaid}
+	old = must(t, old, PutHome{"a", runs}, PutHome{"b", runs})
+	for version, want := range map[uint32]bool{since: true, since - 1: false} {
+		s := must(t, heldAt(version, old), RemoveMember{ID: "c", Ban: true})
+		if proven := s.Cluster.Proven == nil; proven != want {
+			t.Errorf("entry version %d: got proven %t, want %t", version, proven, want)
+		}
+	}
+}

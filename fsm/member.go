@@ -261,6 +261,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	}
 	s.Members = members
 	s.forgetMember(e, c.ID)
+	s.confirmOverlayAfterRemoval()
 	s.addHistory(e, "member.removed", c.ID, "")
 	return nil
 }
