@@ -114,6 +114,32 @@ func TestKeepsTheLinesAfterTheStopBlockWhenIdle(t *testing.T) {
 	}
 }
 
+func TestKeepsTheLinesAfterTheStopBlockWhenAFailureClears(t *testing.T) {
+	for name, lastRead := range map[string]uint32{"at the next block": 5, "when idle": 8} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.piece(f.chain.Run(2, 8))
+			f.create(0)
+			f.cfg.Stop = 5
+			f.failure.Store(&Failure{At: position{Piece: 1, Offset: int64(len(f.chain.Run(2, lastRead)))}})
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				s := &session{Follower: f.Follower, changes: &watcher{}} // inotify would stop the bubble's clock
+				if err := s.run(ctx); err != nil {
+					t.Error(err)
+				}
+			})
+			if got := f.Status().Failure; got != nil {
+				t.Errorf("got the failure %+v, want none", *got)
+			}
+			if got, want := f.folder.checkpointPosition().Offset, int64(len(f.chain.Run(2, 5))); got != want {
+				t.Errorf("the checkpoint is at byte %d, want %d, the end of the stop block", got, want)
+			}
+		})
+	}
+}
+
 func TestFreesTheOutputOfANodeosThatKeepsCrashing(t *testing.T) {
 	f := newFixture(t)
 	f.piece(f.chain.Run(2, 5))

@@ -211,9 +211,13 @@ func (s *session) idle(ctx context.Context) (err error) {
 	return s.changes.wait(ctx)
 }
 
-// confirmRecovery clears the failure, unless writing a checkpoint still fails.
+// confirmRecovery clears the failure, unless writing to the disk still fails.
 func (s *session) confirmRecovery() error {
-	if err := s.checkpoint(); err != nil {
+	write := s.checkpoint
+	if s.pastStop {
+		write = s.cfg.Sink.Sync // a checkpoint would give up the lines after the stop block
+	}
+	if err := write(); err != nil {
 		return err
 	}
 	s.clearFailure()
