@@ -137,6 +137,7 @@ func TestAnUnknownFormatIsNoDamage(t *testing.T) {
 		"dbin\x00ETH01":                                   "not Antelope blocks",
 		header + "\x00\x00\x00\x00":                       "no Antelope payload",
 		zstdMagic + "\x00\xf8\x01\x00\x00":                "window",
+		zstdMagic + "\xa0\x00\x00\x00\x10\x01\x00\x00":    "size", // one segment of 256 MiB
 		strings.Replace(plain, "antelope", "ethereum", 1): "not Antelope blocks",
 		header + strings.Replace(plain[len(header):], "antelope", "ethereum", 1): "not an Antelope block",
 	} {

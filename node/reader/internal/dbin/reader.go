@@ -58,7 +58,8 @@ func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 			yield(nil, source.err)
 		case errors.Is(err, ErrDamaged), errors.Is(err, ErrFormat):
 			yield(nil, err)
-		case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrUnknownDictionary):
+		case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded),
+			errors.Is(err, zstd.ErrUnknownDictionary):
 			yield(nil, fmt.Errorf("%w: %w", ErrFormat, err))
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			yield(nil, fmt.Errorf("%w: it ends too early", ErrDamaged))
