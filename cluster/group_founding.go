@@ -154,6 +154,31 @@ func (c *Cluster) revokeFounding() error {
 	return nil
 }
 
+// prepareToJoin revokes the permission to found a group before this member rejoins one that it founded itself.
+// Otherwise a restart before the first entry would look like an interrupted founding, and create the group again.
+func (c *Cluster) prepareToJoin(group string) error {
+	afterJoining := storedState{empty: true, group: group}
+	if !c.cfg.Found || !afterJoining.foundingInterrupted(c.cfg.ID) {
+		return nil
+	}
+	if err := c.giveUpFounding(); err != nil {
+		return fmt.Errorf("remove the permission to found a cluster: %w", err)
+	}
+	return nil
+}
+
+// giveUpFounding revokes the permission to found a group, unless an earlier call has done so.
+func (c *Cluster) giveUpFounding() error {
+	c.foundingMu.Lock()
+	defer c.foundingMu.Unlock()
+	if c.gaveUpFounding {
+		return nil
+	}
+	err := c.cfg.Founded()
+	c.gaveUpFounding = err == nil
+	return err
+}
+
 // foundOrJoin founds the group once all expected managers have responded and none is in a group. If any of them is in a
 // group, this member gives up its permission to found one, and joins that group.
 func (c *Cluster) foundOrJoin() {
@@ -178,7 +203,7 @@ func (c *Cluster) foundOrJoin() {
 		switch action {
 		case giveUp:
 			c.mayFound.Store(false)
-			if err := c.cfg.Founded(); err != nil { // retried at the next startup
+			if err := c.giveUpFounding(); err != nil { // retried at the next startup
 				c.log.Error("permission to found a cluster not removed", logkey.Err, err)
 			}
 			return

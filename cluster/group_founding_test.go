@@ -145,3 +145,35 @@ func TestFoundingInterrupted(t *testing.T) {
 		t.Error("a group with entries is founded again")
 	}
 }
+
+// TestAJoiningFounderDoesNotFoundItsGroupAgain: a founder that lost its disk has its permission again. Its old group
+// contacts it, and it stops before the permission is revoked. The next start is no interrupted founding.
+func TestAJoiningFounderDoesNotFoundItsGroupAgain(t *testing.T) {
+	const group = "00112233aabbccdd/m1"
+	cfg := Config{
+		ID: "m1", Stores: MemoryStores(), Join: []string{"127.0.0.1:1"}, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0",
+		Found: true, Founded: func() error { return errors.New("the process has stopped") },
+	}
+	c, err := Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	refusal := c.streams.check(hello{kindRaft, "m2", "m1", group}, nil)
+	if err := c.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	cfg.Founded = nil
+	c, err = Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.voters(); len(got) != 0 {
+		t.Errorf("got the voters %v in group %q (first contact: %v), want none", got, c.streams.groupID(), refusal)
+	}
+	if err := c.streams.check(hello{kindRaft, "m2", "m1", group}, nil); err != nil {
+		t.Errorf("got %v, want it to join once the permission can be revoked", err)
+	}
+	if err := c.Close(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
