@@ -73,3 +73,21 @@ func TestAFounderRecognizesAJoinAddressInAnySpelling(t *testing.T) {
 		t.Errorf("got the silent addresses %q, want %q", got, want)
 	}
 }
+
+// TestAManagerFoundDuringStartupIsSaved: gossip listens before trackAddresses runs, and may already know a manager.
+func TestAManagerFoundDuringStartupIsSaved(t *testing.T) {
+	cfg := Config{ID: "m1", Dir: t.TempDir(), Found: true, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0"}
+	c, err := Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Close(t.Context()); err != nil { // so that trackAddresses makes one pass
+		t.Fatal(err)
+	}
+	const want = "127.0.0.1:1"
+	c.gossip.nodes["m2"] = &Node{ID: "m2", Gossip: want}
+	c.trackAddresses()
+	if got := c.gossip.loadAddresses()["m2"]; got != want {
+		t.Errorf("got the saved address %q, want %q", got, want)
+	}
+}
