@@ -71,7 +71,11 @@ func (d *diskMonitor) pendingFor() time.Duration {
 	if began := d.began.Load(); began != 0 {
 		busy = max(busy, d.now().Sub(time.Unix(0, began)))
 	}
-	return min(busy, d.now().Sub(time.Unix(0, d.resumed.Load())))
+	sinceFreeze := d.now().Sub(time.Unix(0, d.resumed.Load()))
+	if sinceFreeze < 0 { // the clock was set back
+		return busy
+	}
+	return min(busy, sinceFreeze)
 }
 
 // resetIfFrozen resets the age of pending writes if a late timer shows that this process was frozen: the disk may have

@@ -40,6 +40,19 @@ func TestAFreezeIsNoStallOfTheDisk(t *testing.T) {
 	}
 }
 
+func TestAStallIsSeenAfterTheClockWasSetBack(t *testing.T) {
+	now := time.Unix(10_000, 0)
+	clock := func() time.Time { return now }
+	d := &diskMonitor{now: clock, watch: &ioWatch{now: clock}}
+	d.resetIfFrozen(3 * time.Second)
+	now = now.Add(-time.Hour)
+	d.watch.start()
+	now = now.Add(2 * time.Second)
+	if got := d.pendingFor(); got != 2*time.Second {
+		t.Errorf("got a write pending for %v, want 2s", got)
+	}
+}
+
 func TestAnAlertFitsAPacketAndExpires(t *testing.T) {
 	a, now := truncateAlert(health.Alert{Code: "x", Detail: strings.Repeat("<é", 900)}), time.Unix(100, 0)
 	if encoded, _ := json.Marshal(a); len(encoded) > maxAlertBytes || !strings.HasPrefix(a.Detail, "<é") {
