@@ -281,3 +281,24 @@ func TestBlocksMissedAtEitherLimitAreGaps(t *testing.T) {
 	wantSpan(t, a, 100, 399, 399)
 	wantFinal(t, a, mainChain(100, 399), nil)
 }
+
+func TestABlockAfterALoweredStopIsNotStoredWithoutItsPayload(t *testing.T) {
+	s := newStore()
+	a := open(t, s.config(t.TempDir()))
+	feed(t, a, mainChain(2, 150), mainChain(200, 310))
+	catchUp(t, a)
+
+	a.config.Stop = 198
+	a = reopen(t, a)
+	feed(t, a, mainChain(151, 210))
+	wantGaps(t, a)
+	catchUp(t, a)
+	s.wantBundles(t, mainChain(2, 99), mainChain(200, 299))
+
+	a.config.Stop = 0
+	a = reopen(t, a)
+	wantGaps(t, a, Range{199, 199})
+	feed(t, a, mainChain(199, 199))
+	catchUp(t, a)
+	s.wantBundles(t, mainChain(2, 299))
+}

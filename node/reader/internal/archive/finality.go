@@ -78,6 +78,10 @@ func (c *chain) finalizedBy(e *entry) *entry {
 
 // finalize makes a block and its ancestors final, or changes nothing if one of them contradicts a final block.
 func (c *chain) finalize(top *entry) error {
+	// If the stop block was lowered into a gap, a block after it can link to a final one. It has no payload to store.
+	for top != nil && top.is(headerOnly) {
+		top = c.find(top.Parent)
+	}
 	var path []*entry
 	for e := top; e != nil && !c.have.contains(e.Number()); e = c.find(e.Parent) {
 		if err := c.checkFinalIDs(e.ID, e.Parent); err != nil {
