@@ -64,6 +64,9 @@ func (r *spaceGuard) checkRoom(n int64) error {
 		return nil
 	}
 	free, err := fsutil.Available(r.dir)
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so nodeos enforces no threshold there either
+		return nil
+	}
 	if err != nil {
 		return err
 	}
