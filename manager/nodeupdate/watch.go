@@ -227,7 +227,7 @@ func (u *Updater) cleanUp(s *fsm.State) {
 	me := s.Homes[u.Config().Manager.ID]
 	err := u.configs.prune(u.onDisk, me.Config, me.Runs.Config, me.Runs.Offers)
 	u.mu.Unlock()
-	removed, retainErr := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Runs.Tag)
+	removed, retainErr := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Runs.Tag, u.Config().Node.Path)
 	if len(removed) > 0 {
 		u.Log.Info("old versions removed", "versions", strings.Join(removed, " "))
 	}

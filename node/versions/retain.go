@@ -5,11 +5,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
 // Retain removes downloaded versions, except the `keep` newest ones, the current one and the needed ones, and returns
 // the removed tags. It never removes a version that an operator installed, or one whose files a remaining version uses.
+// needed lists tags, and absolute paths of files. Nothing is removed while the current version cannot be loaded, since
+// the files that it uses are then unknown.
 func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) {
 	all, err := h.List()
 	if err != nil {
@@ -22,8 +25,11 @@ func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) 
 	var old []fetched
 	var remaining []Version
 	for _, v := range all {
+		if v.Current && v.Err != nil {
+			return nil, nil
+		}
 		at, downloaded := downloadedAt(v.Version)
-		if !downloaded || v.Current || slices.Contains(needed, v.Tag) {
+		if !downloaded || v.Current || slices.Contains(needed, v.Tag) || anyInFolder(needed, v.Dir) {
 			remaining = append(remaining, v.Version)
 			continue
 		}
@@ -82,11 +88,22 @@ func unusedBy(users, candidates []Version) []Version {
 // it.
 func usesFolder(v Version, dir string) bool {
 	paths := []string{v.Dir, v.Binary, v.Config}
+	args := slices.Clone(v.Args)
 	for _, s := range v.Sidecars {
 		paths = append(paths, s.Binary)
+		args = append(args, s.Args...)
 	}
+	for _, arg := range args {
+		_, value, _ := strings.Cut(arg, "=")
+		paths = append(paths, arg, value)
+	}
+	return anyInFolder(paths, dir)
+}
+
+// anyInFolder reports whether one of the absolute paths lies in dir or is reached through it. It ignores the others.
+func anyInFolder(paths []string, dir string) bool {
 	for _, path := range paths {
-		if path == "" {
+		if !filepath.IsAbs(path) {
 			continue
 		}
 		target, err := filepath.EvalSymlinks(path)

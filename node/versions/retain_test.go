@@ -176,3 +176,29 @@ func TestLinkAcceptsAnotherNameOfTheVersionsFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestRetainKeepsADownloadThatTheNodeMayUse(t *testing.T) {
+	for name, c := range map[string]struct {
+		run      string // the current version's run.toml; %s is a file in the download
+		nodePath bool
+	}{
+		"as node.path":           {run: "# %s", nodePath: true},
+		"as an argument":         {run: `node.args = ["--genesis-json", "%s"]`},
+		"as an option's value":   {run: `node.args = ["--genesis-json=%s"]`},
+		"in a mistyped run.toml": {run: "node.binary = \"%s\"\nnode.arg = []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := home(t)
+			downloadedDaysAgo(t, h, "v1.1", 1)
+			file := filepath.Join(h.folder("v1.1"), "nodeos")
+			write(t, filepath.Join(h.folder(Genesis), runName), fmt.Appendf(nil, c.run, file), 0o644)
+			var needed []string
+			if c.nodePath {
+				needed = []string{file}
+			}
+			if removed, err := h.Retain(0, needed...); err != nil || len(removed) != 0 {
+				t.Errorf("got %q removed and error %v, want neither", removed, err)
+			}
+		})
+	}
+}
