@@ -176,6 +176,13 @@ func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) 
 	}
 	s.How = HowFolder
 	s.Unchecked = want != "" && s.SHA256 == ""
+	if s.Unchecked {
+		name := filepath.Join(v.Dir, stagedName)
+		if _, err := readSmall(name); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return s, problem(ErrHome, "make the file readable, or remove the version's folder and stage it again",
+				"cannot compare the checksum with %s", name).Because(err)
+		}
+	}
 	if v.Binary != "" {
 		s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag)
 	}

@@ -265,3 +265,14 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("%+v %v", v, err)
 	}
 }
+
+func TestAnUnreadableOriginDoesNotSkipTheChecksum(t *testing.T) {
+	h := home(t)
+	version(t, h, "v1.2.2")
+	must(t, os.Symlink(stagedName, filepath.Join(h.folder("v1.2.2"), stagedName))) // unreadable even for root
+	if _, err := h.Stage(t.Context(), Request{Tag: "v1.2.2"}, nil); err != nil {
+		t.Errorf("without a checksum: got %v, want no error", err)
+	}
+	_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", SHA256: sumOf([]byte("other"))}, nil)
+	wantKind(t, err, ErrHome, stagedName)
+}
