@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -169,6 +170,11 @@ func (v survey) isApplied(kind startplan.Source) bool {
 		return true
 	}
 	path := locationOf(kind, v.bootstrap)
+	if kind == startplan.Named && path == "" { // a backup's id, which either key may name
+		id := cmp.Or(v.bootstrap.Backup, v.bootstrap.Snapshot)
+		return slices.Contains(record.Applied, sourceLabel(config.Bootstrap{Backup: id})) ||
+			slices.Contains(record.Applied, sourceLabel(config.Bootstrap{Snapshot: id}))
+	}
 	if len(record.Applied) == 0 || !filepath.IsAbs(path) {
 		return false
 	}

@@ -247,3 +247,29 @@ func TestASnapshotOfAnotherChainReplacesNoData(t *testing.T) {
 		t.Errorf("once the data is gone: got the chain %s, want %s", got, otherChain)
 	}
 }
+
+func TestABackupIDIsNotNewUnderTheOtherKey(t *testing.T) {
+	t.Parallel()
+	const id = "20260101-000001-shot"
+	asBackup := config.Bootstrap{Backup: id}
+	asSnapshot := config.Bootstrap{Snapshot: id}
+	for name, c := range map[string]struct {
+		applied, now config.Bootstrap
+		isNew        bool
+	}{
+		"moved to backup":   {applied: asSnapshot, now: asBackup},
+		"moved to snapshot": {applied: asBackup, now: asSnapshot},
+		"another id":        {applied: asSnapshot, now: config.Bootstrap{Backup: "20260101-000002-more"}, isNew: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newMovableHome(t, "unused").open()
+			s.cfg().Bootstrap = c.now
+			if err := s.markBootstrapApplied(nodedata.Swap{Backup: sourceLabel(c.applied)}); err != nil {
+				t.Fatal(err)
+			}
+			if got := s.holdForBootstrap(); got != c.isNew {
+				t.Errorf("got a bootstrap: %t, want %t", got, c.isNew)
+			}
+		})
+	}
+}
