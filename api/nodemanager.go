@@ -20,6 +20,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/feature/downtime"
+	"roundtable/internal/lib/redact"
 )
 
 // nodeManagerRoutes lists the routes of dfuse's and StreamingFast's node-manager, except those for backups. They keep
@@ -133,7 +134,7 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 			e := toError(err)
 			s.cfg.Log.Warn("command failed", "command", name, "err", err)
 			resp.Status = http.StatusInternalServerError
-			resp.Body = fmt.Sprintf("ERROR: %s failed: %s%s", name, e.Message, format.Prefixed("; ", e.Hint))
+			resp.Body = fmt.Sprintf("ERROR: %s failed: %s%s", name, redact.Text(e.Message), format.Prefixed("; ", e.Hint))
 		}
 		return resp, nil
 	}, append([]string{"sync"}, query...)...)

@@ -396,3 +396,16 @@ func nodeManagerContract(t *testing.T, w *world, s *Server, call func(role wire.
 	}
 	s.cfg.Local, w.handoff = local, handoff
 }
+
+func TestAFailedCommandsTextShowsNoPassword(t *testing.T) {
+	w := newWorld(t)
+	s := w.server(t)
+	(&process{state: "running"}).attach(s)
+	w.handoff = func(context.Context, string, string, string) (uint64, error) {
+		return 0, &fsm.Refusal{Rule: fsm.ErrHandoff.Rule, Message: "cannot reach http://bp:correct-horse@signer"}
+	}
+	_, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/maintenance?sync=true")
+	if strings.Contains(body, "correct-horse") || !strings.Contains(body, "cannot reach") {
+		t.Errorf("got %q, want the error without the password", body)
+	}
+}
