@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"roundtable/internal/lib/redact"
 )
 
 // Volume is a driver for volume snapshots (ZFS, LVM, cloud disks), implemented by an executable that the operator
@@ -74,6 +76,7 @@ func (v Volume) run(ctx context.Context, args ...string) (lines []string, err er
 		ctx, cancel = context.WithTimeout(ctx, defaultVolumeTimeout)
 		defer cancel()
 	}
+	redact.Refresh()
 	err = RunWorker(ctx, WorkerConfig{Path: v.Path, Args: args, Env: v.Env, Line: func(b []byte) {
 		if text := strings.TrimSpace(string(b)); text != "" {
 			lines = append(lines, text)
@@ -82,6 +85,12 @@ func (v Volume) run(ctx context.Context, args ...string) (lines []string, err er
 			}
 		}
 	}})
+	redact.Refresh() // the driver may have renewed a credential
+	if failure, ok := errors.AsType[*WorkerError](err); ok {
+		for i, line := range failure.Lines {
+			failure.Lines[i] = redact.Output(line)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("node: %w: %s %s: %w", ErrVolume, v.Path, args[0], err)
 	}

@@ -105,7 +105,7 @@ func (p *Pipeline) Close() {
 // and is not kept among the recent lines that explain an exit. SidecarLine never blocks: it drops the line if the queue
 // is full.
 func (p *Pipeline) SidecarLine(name string, b []byte) {
-	text := redact.Output(strings.TrimRight(string(b), "\r\n"))
+	text := redact.Trace(redact.Output(strings.TrimRight(string(b), "\r\n")))
 	if text == "" {
 		return
 	}

@@ -260,3 +260,14 @@ func TestSidecarFloodPushesNothingOut(t *testing.T) {
 		t.Errorf("%d of %d lines of nodeos", own, recordQueueSize/2)
 	}
 }
+
+func TestASidecarsShellTraceShowsNoValues(t *testing.T) {
+	var log logText
+	p := NewPipeline(PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	defer p.Close()
+	p.SidecarLine("x", []byte("+ upload --login correct-horse\n"))
+	poll.True(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "+ upload") })
+	if got := log.String(); strings.Contains(got, "correct-horse") {
+		t.Errorf("got %q, want the traced command without its values", got)
+	}
+}
