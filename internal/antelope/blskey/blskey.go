@@ -63,6 +63,9 @@ func withChecksum(data []byte) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(slices.Clone(data))[:len(data)+4])
 }
 
+// Format prints only the public key, whatever the verb.
+func (k Key) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, k.Public) }
+
 // Provider returns the config.ini line that gives a node the key.
 func (k Key) Provider() string {
 	return "signature-provider = " + k.Public + "=KEY:" + k.secret

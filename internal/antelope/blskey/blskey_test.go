@@ -2,6 +2,7 @@ package blskey
 
 import (
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -31,5 +32,19 @@ func TestFinalizerKey(t *testing.T) {
 	want := "PVT_BLS_AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 	if k.secret[:len(want)-1] != want[:len(want)-1] || len(k.secret) != 56 || len(k.Public) != 142 {
 		t.Errorf("the texts are %s and %s", k.secret, k.Public)
+	}
+}
+
+func TestAPrintedKeyShowsNoSecret(t *testing.T) {
+	var one bls12381.Scalar
+	one.SetUint64(1)
+	k, err := fromScalar(&one)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%d"} {
+		if got := fmt.Sprintf(verb, k); got != k.Public {
+			t.Errorf("%s: got %.30q, want the public key alone", verb, got)
+		}
 	}
 }
