@@ -36,7 +36,8 @@ const (
 	Detached  Step = "detached"
 )
 
-// Record is the content of attached.json: the state that Detach needs. It contains no secrets.
+// Record is the content of attached.json: the state that Detach needs. Its command lines are stored as the
+// operator gave them, including any secrets in them.
 type Record struct {
 	Version  int    `json:"version"`
 	Step     Step   `json:"step"`
