@@ -129,6 +129,11 @@ func slotAt(t time.Time) uint64 { return uint64(t.UnixMilli()-chainEpoch) / 500 
 
 func slotTime(slot uint64) time.Time { return time.UnixMilli(int64(slot)*500 + chainEpoch).UTC() }
 
+// guardedFiles are the files of a sandbox whose names an operator may also use for real keys or a real chain.
+var guardedFiles = []string{
+	"producer.key", "finalizer.key", "unregprod.key", jobsFolder + "/jobs.key", "admin.token", "genesis.json",
+}
+
 // NewSandbox creates the folders, keys and configurations of a cluster. Start starts it.
 func NewSandbox(o Options) (*Sandbox, error) {
 	self, err := os.Executable()
@@ -158,9 +163,11 @@ func NewSandbox(o Options) (*Sandbox, error) {
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	if _, err := os.Lstat(filepath.Join(o.Dir, "producer.key")); err == nil {
-		return nil, hint.New(o.Dir+" already has a producer.key, which a new sandbox would overwrite",
-			"choose another --dir; or, if the folder is an earlier sandbox, stop that and remove the folder")
+	for _, name := range guardedFiles {
+		if _, err := os.Lstat(filepath.Join(o.Dir, name)); err == nil {
+			return nil, hint.New(o.Dir+" already has a "+name+", which a new sandbox would overwrite",
+				"choose another --dir; or, if the folder is an earlier sandbox, stop that and remove the folder")
+		}
 	}
 	if o.Nodeos == "" {
 		if o.Nodeos, err = linkStandIn(o.Dir, o.Roundtable); err != nil {
@@ -173,7 +180,9 @@ func NewSandbox(o Options) (*Sandbox, error) {
 	}
 	s.http = s.client()
 	if err := s.setUp(); err != nil {
-		_ = os.Remove(filepath.Join(s.Dir, "producer.key")) // it has signed nothing, and would prevent a retry
+		for _, name := range guardedFiles {
+			_ = os.Remove(filepath.Join(s.Dir, name)) // it is new and unused, and would prevent a retry
+		}
 		return s, err
 	}
 	return s, nil

@@ -118,12 +118,31 @@ func TestASandboxDoesNotOverwriteAnother(t *testing.T) {
 }
 
 func TestASandboxCanBeRetriedAfterAFailedSetup(t *testing.T) {
-	options := Options{Dir: t.TempDir(), Managers: 1, Profile: "mistyped"}
+	options := Options{Dir: t.TempDir(), Managers: 1, Producers: 3, Profile: "mistyped"}
 	if _, err := NewSandbox(options); err == nil {
 		t.Fatal("got no error for an unknown profile, want one")
 	}
 	options.Profile = ""
 	if _, err := NewSandbox(options); err != nil {
 		t.Errorf("with corrected options: got %v, want a sandbox", err)
+	}
+}
+
+func TestASandboxDoesNotOverwriteAnOperatorsFiles(t *testing.T) {
+	for _, name := range []string{"finalizer.key", "unregprod.key", "jobs.d/jobs.key", "admin.token", "genesis.json"} {
+		options := Options{Dir: t.TempDir(), Managers: 1, Producers: 3}
+		file := filepath.Join(options.Dir, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte("the only copy"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := NewSandbox(options); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: got %v, want a refusal", name, err)
+		}
+		if files.Read(t, file) != "the only copy" {
+			t.Errorf("%s: got a new file, want the operator's", name)
+		}
 	}
 }
