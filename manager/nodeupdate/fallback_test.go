@@ -1,8 +1,10 @@
 package nodeupdate
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -191,5 +193,26 @@ func TestAFallbackThatIsRefusedIsReportedOnceAndStartsNothing(t *testing.T) {
 	}
 	if st := r.Supervisor.Status(); st.Starts != failed.Starts && st.StartedAt.Before(failed.Next) {
 		t.Errorf("got a start at %s, want none before %s", st.StartedAt, failed.Next)
+	}
+}
+
+func TestAnUnreadableAdoptedConfigurationIsNotReplacedUnchecked(t *testing.T) {
+	r := newRig(t)
+	r.Template("agent-name = one\n")
+	h := noderig.Must[*Updater](t)(r.openHome())
+	path := h.configs.path(h.View().Config)
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(path, path); err != nil { // not even root can read it
+		t.Fatal(err)
+	}
+	r.Template("agent-name = two\n")
+	if _, err := r.openHome(); !errors.Is(err, syscall.ELOOP) {
+		t.Fatalf("with a changed template: got %v, want the read error", err)
+	}
+	r.Template("agent-name = one\n")
+	if _, err := r.openHome(); err != nil {
+		t.Errorf("with the same template: got %v, want the file written again", err)
 	}
 }

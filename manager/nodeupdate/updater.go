@@ -222,12 +222,15 @@ func (u *Updater) open() error {
 		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(local), u.checkFolders(local, current))
 	}
 	failedBefore := previousErr == nil && local.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted
+	previousUnknown := previousErr != nil && !errors.Is(previousErr, errNoConfig)
 	var unread *unreadError
 	switch {
 	case previousErr != nil && errors.As(err, &unread):
 		u.adopted = local // adoptFirstConfig completes it
 	case err != nil && previousErr != nil:
 		return err // a bad template must fail the manager's start, not just nodeos'
+	case previousUnknown && local.hash() != u.configs.Adopted:
+		return previousErr // the change cannot be checked for removed keys or moved folders
 	case err != nil:
 		u.report("", rejectedPrefix+reason(err))
 	case failedBefore && len(u.movedAhead(local, current)) == 0:
