@@ -122,10 +122,11 @@ func loginEnv(uid int) string {
 }
 
 // withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, because that user could not make the
-// switch.
+// switch. It keeps one with an option that would change how the command runs.
 func withoutSwitchTo(uid int, line string) string {
 	name := regexp.QuoteMeta(userName(uid))
-	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
+	const needless = `(?:-[EHn]+\s+)*(?:--\s+)?`
+	line = regexp.MustCompile(`^\s*(?:runuser|sudo)\s+-u\s+`+name+`\s+`+needless+`([^-\s])`).ReplaceAllString(line, "$1")
 	return regexp.MustCompile(`^\s*(su|runuser)\s+(-l?\s+)?`+name+`\s+-c\s+`).ReplaceAllLiteralString(line, `/bin/sh -c `)
 }
 

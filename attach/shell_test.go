@@ -152,3 +152,18 @@ func TestRootTakesNoOrdersFromTheOwnersRecord(t *testing.T) {
 		t.Errorf("got %+v and %v, want root's own record trusted", own, err)
 	}
 }
+
+func TestASwitchIsStrippedWithItsOptionsOrNotAtAll(t *testing.T) {
+	for line, want := range map[string]string{
+		"sudo -u root ./start -H":       "./start -H",
+		"sudo -u root -H ./start":       "./start",
+		"sudo -u root -E -n -- ./start": "./start",
+		"runuser -u root -- ./start":    "./start",
+		"sudo -u root -g adm ./start":   "sudo -u root -g adm ./start",
+		"sudo -u root  -i ./start":      "sudo -u root  -i ./start",
+	} {
+		if got := withoutSwitchTo(0, line); got != want {
+			t.Errorf("%q: got %q, want %q", line, got, want)
+		}
+	}
+}
