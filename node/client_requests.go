@@ -197,6 +197,28 @@ type FinalizerPolicy struct {
 	} `json:"finalizers"`
 }
 
+// UnmarshalJSON also reads a threshold and weights that nodeos has quoted.
+func (p *FinalizerPolicy) UnmarshalJSON(b []byte) error {
+	var in struct {
+		Generation uint32      `json:"generation"`
+		Threshold  largeNumber `json:"threshold"`
+		Finalizers []struct {
+			Description string      `json:"description"`
+			Weight      largeNumber `json:"weight"`
+			PublicKey   string      `json:"public_key"`
+		} `json:"finalizers"`
+	}
+	if err := json.Unmarshal(b, &in); err != nil {
+		return err
+	}
+	unquoted, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	type plain FinalizerPolicy
+	return json.Unmarshal(unquoted, (*plain)(p))
+}
+
 // FinalizerVote is a finalizer's latest vote among the quorum certificates that this node has seen since startup.
 type FinalizerVote struct {
 	Description string `json:"description"`

@@ -256,3 +256,18 @@ func TestAPeersHeadIsReadUnderEachOfItsNames(t *testing.T) {
 		}
 	}
 }
+
+func TestAFinalizerPolicyMayQuoteItsNumbers(t *testing.T) {
+	const text = `{"generation":3,"threshold":"5000000000","finalizers":[
+		{"description":"a","weight":"6000000000","public_key":"A"},{"description":"b","weight":1,"public_key":"B"}]}`
+	var p FinalizerPolicy
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
+		t.Fatal(err)
+	}
+	got := string(must[[]byte](t)(json.Marshal(p)))
+	want := `{"generation":3,"threshold":5000000000,"finalizers":[` +
+		`{"description":"a","weight":6000000000,"public_key":"A"},{"description":"b","weight":1,"public_key":"B"}]}`
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
