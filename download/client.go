@@ -227,6 +227,9 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 		return NewProblem(ErrSource, proxy.Hint, "%s", name).Because(err)
 	case errors.As(err, &untrusted):
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and check the clock", "the certificate of %s is not trusted", name).Because(err)
+	case netfault.RefusesTLS(err):
+		return NewProblem(ErrSource, "check the host's name, the server's TLS versions, and whether it needs a client certificate",
+			"%s refuses the TLS connection", name).Because(err)
 	case kind == netfault.Untrusted:
 		return NewProblem(ErrSource, "check whether the server and the proxy need http:// or https://",
 			"%s does not answer with TLS", name).Because(err)

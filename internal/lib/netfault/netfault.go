@@ -107,9 +107,17 @@ func OfText(text string) Kind {
 func isUntrusted(err error) bool {
 	badCertificate := has[*tls.CertificateVerificationError](err) || has[x509.UnknownAuthorityError](err) ||
 		has[x509.HostnameError](err) || has[x509.CertificateInvalidError](err)
-	badHandshake := has[tls.RecordHeaderError](err) || has[tls.AlertError](err)
+	badHandshake := has[tls.RecordHeaderError](err) || has[tls.AlertError](err) || RefusesTLS(err)
 	return badCertificate || badHandshake || strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
 }
+
+// refusingAlert matches the TLS alerts that a setting causes. Their type is not exported. Others, such as an internal
+// error, may pass.
+var refusingAlert = regexp.MustCompile(`remote error: tls: (handshake failure|protocol version not supported|` +
+	`insufficient security level|unrecognized name|certificate required|bad certificate|unknown certificate)`)
+
+// RefusesTLS reports whether err, which must not be nil, is a server's refusal of the client's TLS settings.
+func RefusesTLS(err error) bool { return refusingAlert.MatchString(err.Error()) }
 
 func isUnreachable(err error) bool {
 	if operation, ok := errors.AsType[*net.OpError](err); ok {

@@ -2,12 +2,14 @@ package netfault
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"syscall"
 	"testing"
 	"time"
@@ -65,6 +67,25 @@ func TestOfResponse(t *testing.T) {
 	} {
 		if got := *OfResponse(&http.Response{StatusCode: c.want.Status, Header: c.header}); got != c.want {
 			t.Errorf("%v: got %#v, want %#v", c.header, got, c.want)
+		}
+	}
+}
+
+func TestATLSRefusalDoesNotPass(t *testing.T) {
+	for want, config := range map[Kind]*tls.Config{
+		Untrusted: {MinVersion: tls.VersionTLS13},
+		Lost: { // the server reports an internal error
+			GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, io.EOF },
+		},
+	} {
+		server := httptest.NewUnstartedServer(http.NotFoundHandler())
+		server.TLS = config
+		server.StartTLS()
+		t.Cleanup(server.Close)
+		dialer := tls.Dialer{Config: &tls.Config{MaxVersion: tls.VersionTLS12}}
+		_, err := dialer.DialContext(t.Context(), "tcp", server.Listener.Addr().String())
+		if got := Of(err); got != want {
+			t.Errorf("%v: got kind %d, want %d", err, got, want)
 		}
 	}
 }
