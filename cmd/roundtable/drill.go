@@ -56,14 +56,13 @@ These are the limits. Those in parentheses apply with --fixed-lease, or with --l
 
   the holder is killed, frozen or cut off           2 (7)
   the holder's node freezes, or its signer fails    3 (6)
-  the holder's disk hangs                           3 (4)
-  any of the above with --full-blocks               3 (12)
-  the leader's disk hangs                           0 (4, or 12 with --full-blocks)
+  either of these with --full-blocks                3 (12)
+  the holder's or the leader's disk hangs           0 (4, or 12 with --full-blocks)
 
-Before a fault whose limit is 2 or 3, the drill waits up to 45 s for a holder that is not the leader
-and has a fit standby. It fails if that does not happen on a quiet machine. Without a standby or a
-third voter, those limits are 7. Slots missed because of other faults are reported, but do not fail
-the drill.
+Before one of these faults of the holder, the drill waits up to 45 s for a holder that is not the
+leader and has a fit standby. It fails if that does not happen on a quiet machine. Without a standby
+or a third voter, the holder's limits are 7. Slots missed because of other faults are reported, but
+do not fail the drill.
 
 ` + stallHelp,
 		Args:      cobra.MinimumNArgs(1),
