@@ -142,6 +142,18 @@ func SharedJobFiles(c *config.Config) (paths []string, err error) {
 		}
 		return nil
 	})
+	paths = append(paths, filesInside(dir, needed)...) // the walk enters no linked or hidden folder
 	slices.Sort(paths)
 	return slices.Compact(paths), err
+}
+
+// filesInside returns those paths that are regular files in dir, spelled so that they start with dir.
+func filesInside(dir string, paths []string) (files []string) {
+	for _, path := range paths {
+		name, inside := userpath.Inside(dir, path)
+		if info, err := os.Stat(path); inside && err == nil && info.Mode().IsRegular() {
+			files = append(files, filepath.Join(dir, name))
+		}
+	}
+	return files
 }

@@ -339,3 +339,19 @@ func TestImportDoesNotReplaceAnUnreadableKeyOfExistingBackups(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names the key", err)
 	}
 }
+
+func TestAScriptInALinkedSubfolderIsExported(t *testing.T) {
+	const script = "#!/bin/sh\n"
+	source := newFullHome(t, "")
+	check(t, os.Symlink(t.TempDir(), source.path("jobs.d/bin")))
+	files.WriteMode(t, source.path("jobs.d/bin/report"), script, 0o700)
+	source.put("jobs.d/report.toml", fmt.Sprintf("[command]\nrun = [%q]\n", source.path("jobs.d/bin/report")))
+	plain, linked := newHome(t, withNode), newFullHome(t, "")
+	check(t, os.Symlink(source.path("jobs.d/bin"), linked.path("jobs.d/bin")))
+	for _, target := range []home{plain, linked} {
+		target.importFrom(source)
+		if got := target.read("jobs.d/bin/report"); got != script {
+			t.Errorf("got the script %q, want %q", got, script)
+		}
+	}
+}
