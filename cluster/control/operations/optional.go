@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/serving"
 )
 
 // Routine snapshots and scheduled backups are optional, since nobody is waiting for them. So they must never interrupt
@@ -32,8 +33,10 @@ func (p *planView) voteLossReason(id string) string {
 	}
 	registered := func(key string) bool { return !sender.Unregistered.Has(key) }
 	canVote := func(other string) bool {
-		runs := p.alive(other) && p.peers[other].Report.Node == "running"
-		safe := p.peers[other].Report.Finality.MayTakeVote()
+		r := p.peers[other].Report
+		onOurChain := !r.Forked && serving.OnChain(p.state.Cluster.ChainID, r.Chain)
+		runs := p.alive(other) && r.Node == "running" && onOurChain
+		safe := r.Finality.MayTakeVote()
 		return other != id && runs && safe && slices.ContainsFunc(p.state.Members[other].Finalizers, registered)
 	}
 	switch {
