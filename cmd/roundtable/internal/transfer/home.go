@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -106,8 +107,12 @@ type hostKeys struct {
 func readHostKeys(c *config.Config) hostKeys {
 	keys := hostKeys{descriptions: map[string]string{}}
 	signer := cmp.Or(c.Signer.KeyFile, filepath.Join(c.Manager.Home, "keys"))
-	retained, _ := filepath.Glob(filepath.Join(c.Manager.Home, "keys.retained-*"))
-	for _, path := range append(retained, signer) {
+	paths := []string{signer}
+	retained, _ := fs.Glob(os.DirFS(c.Manager.Home), "keys.retained-*") // the pattern is valid
+	for _, name := range retained {
+		paths = append(paths, filepath.Join(c.Manager.Home, name))
+	}
+	for _, path := range paths {
 		text, _ := textfile.Read(path) // not every member has keys
 		keys.signing = append(keys.signing, publicKeysOf(text)...)
 	}
