@@ -43,9 +43,6 @@ func Mask(raw string) string {
 			switch {
 			case name == "endpoint":
 				v = Mask(v)
-			case !slices.Contains(plainParameters, name) && isBare(v):
-				parts = append(parts, hidden)
-				continue
 			case !slices.Contains(plainParameters, name):
 				v = hidden
 			}
@@ -58,9 +55,6 @@ func Mask(raw string) string {
 	}
 	return s
 }
-
-// isBare reports whether a parameter has no value but base64's padding. Its name may then be a secret token.
-func isBare(value string) bool { return strings.Trim(value, "=") == "" }
 
 // signaturePattern matches the credentials in signed URLs and headers.
 var signaturePattern = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)

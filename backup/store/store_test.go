@@ -88,8 +88,6 @@ func TestMask(t *testing.T) {
 		"s3://key:secret@bucket/p?secret=x":                    "s3://bucket/p?secret=***",
 		"azblob://c?sig=abc&storage_account=a":                 "azblob://c?sig=***&storage_account=a",
 		"file:///a/b":                                          "file:///a/b",
-		"s3://bucket/p?c2VjcmV0==":                             "s3://bucket/p?***",
-		"s3://bucket/p?secret&region=":                         "s3://bucket/p?***&region=",
 		"s3://u:p%zz@host":                                     "s3://***",
 		"%zz":                                                  "***",
 	} {

@@ -69,7 +69,7 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
-			if isBare(values[0]) {
+			if strings.Trim(values[0], "=") == "" { // probably a secret token, so do not quote it
 				return badURL("the part after ? is not NAME=VALUE&NAME=VALUE")
 			}
 			return badURL("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
