@@ -26,7 +26,7 @@ func (h *Home) Retain(keep int, needed ...string) (removed []string, err error) 
 	var remaining []Version
 	for _, v := range all {
 		if v.Current && v.Err != nil {
-			return nil, nil
+			return nil, nil //nolint:nilerr // keeping all is safe, and loading the current version reports this error
 		}
 		at, downloaded := downloadedAt(v.Version)
 		if !downloaded || v.Current || slices.Contains(needed, v.Tag) || anyInFolder(needed, v.Dir) {

@@ -15,7 +15,11 @@ func TestAFillErrorEndsWithTheLastGap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
+	t.Cleanup(func() {
+		if err := a.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 	s := wire.Reader{FillError: "r2 is away"}
 	(&child{archive: a}).addArchive(&s)
 	if s.FillError != "" {
