@@ -64,6 +64,9 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 	if schedule := s.Round.Schedule; !in.mayWait || (len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours)) {
 		return ""
 	}
+	// After a power loss, an absent member's host may still be booting. A silent signer has been waited for already.
+	silent, _ := silentSigner(s, in.peers, in.now)
+	awaitsAbsent := s.Lease.Open() && !in.takeOver && silent == ""
 	why := ""
 	for _, id := range s.MemberIDs() {
 		m := s.Members[id]
@@ -73,7 +76,7 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 		}
 		switch hasHead := hasHead(s, p); {
 		case !p.Alive:
-			if s.Lease.Open() && !in.takeOver { // after a power loss, its host may still be booting
+			if awaitsAbsent {
 				why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)
 			}
 		case hasHead && p.Report.Incarnation == m.Incarnation && followedLease(m, p, s.Lease):

@@ -87,8 +87,9 @@ func TestColdStartAfterAPowerLoss(t *testing.T) {
 	}{
 		{"the hosts are back before the lease ends", 105, "a", nodeIs("starting"), false, "the node of a to start"},
 		{"only the standbys are back by then", 105, "b", absent, false, "b could sign until"},
-		{"a standby's host is still booting", 110, "a", absent, false, "waiting for a to start"},
-		{"an operator takes over", 110, "b", absent, true, ""},
+		{"a standby's host is still booting", 105, "a", absent, false, "waiting for a to start"},
+		{"the wait for a silent signer covers that", 110, "a", absent, false, ""},
+		{"an operator takes over", 105, "b", absent, true, ""},
 		{"the standbys have blocks from after their start", 95, "b", absent, false, ""},
 		{"the standbys started before the lease", 80, "b", absent, false, ""},
 	} {
