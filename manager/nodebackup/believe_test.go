@@ -31,7 +31,16 @@ func (r *rig) forged(id, dir string, meta backup.Meta) {
 	}
 	ctx := r.T.Context()
 	e := noderig.Must[*backup.Repository](r.T)(backup.Open(ctx, backuptest.Folder(at), backup.Options{Create: true}))
-	if _, err := e.Backup(ctx, id, backup.Source{Dir: dir, Meta: meta, Bases: []string{"none"}}, nil); err != nil {
+	// The engine would compare the chain with that of the other backups.
+	manifests := filepath.Join(at, "manifests")
+	hidden := filepath.Join(r.T.TempDir(), "manifests")
+	if err := errors.Join(os.MkdirAll(manifests, 0o700), os.Rename(manifests, hidden)); err != nil {
+		r.T.Fatal(err)
+	}
+	if _, err := e.Backup(ctx, id, backup.Source{Dir: dir, Meta: meta}, nil); err != nil {
+		r.T.Fatal(err)
+	}
+	if err := os.Rename(hidden, manifests); err != nil {
 		r.T.Fatal(err)
 	}
 	if _, err := e.Commit(ctx, id); err != nil {
