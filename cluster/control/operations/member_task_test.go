@@ -224,8 +224,10 @@ func TestMemberRunsBackupSteps(t *testing.T) {
 				if stored := r.Stored != nil; stored != (c.fault == "" && c.w.now().Name == fsm.StepStore) {
 					t.Errorf("reported %+v", r.Stored)
 				}
-				if n := len(a.reports()); n != 1 {
-					t.Errorf("%d reports: %+v", n, a.reports())
+				// A rollback withdraws its progress first. Its result may replace that report before it is sent.
+				isWithdrawal := func(r fsm.ReportOperation) bool { return !r.Ended && strings.Contains(r.Text, "previous data") }
+				if reports := slices.DeleteFunc(a.reports(), isWithdrawal); len(reports) != 1 {
+					t.Errorf("got the reports %+v, want one", reports)
 				}
 			})
 		})
