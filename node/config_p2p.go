@@ -18,6 +18,7 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 	if n := max(1, len(sortedUnique(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
 	}
+	endpoints = withoutRepeats(endpoints) // a copy of the replaced one would compete with ours for the port
 	all = slices.Clone(endpoints)
 	if ours == "" {
 		return all, addresses, "", nil
@@ -109,6 +110,15 @@ func defaultAdvertisedAddress(endpoint string) string {
 		}
 	}
 	return address
+}
+
+func withoutRepeats(list []string) (unique []string) {
+	for _, v := range list {
+		if !slices.Contains(unique, v) {
+			unique = append(unique, v)
+		}
+	}
+	return unique
 }
 
 func sortedUnique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
