@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node/running"
 )
 
@@ -188,7 +189,7 @@ func withAnnouncedInOrder(lines []string, endpoints map[string]string) []string 
 		if len(announcedFor) == 0 {
 			break
 		}
-		others = append(others, key+" = "+cmp.Or(announcedFor[endpoint], endpoint)+"\n")
+		others = append(others, key+" = "+cmp.Or(announcedFor[endpoint], netaddr.Advertised(endpoint))+"\n")
 		delete(announcedFor, endpoint)
 	}
 	return others

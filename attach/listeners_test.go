@@ -3,6 +3,7 @@ package attach
 import (
 	"encoding/json"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,18 @@ func TestEachP2PPortKeepsItsAnnouncedAddress(t *testing.T) {
 	m.inContainer("", "9876/tcp 0.0.0.0:20002", "9877/tcp 0.0.0.0:20001")
 	got := nodeargs.Values(nodeSettings(t, m.plan()), "p2p-server-address")
 	if want := []string{"second.example:1", "first.example:2"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAP2PPortWithoutAnAnnouncedAddressAnnouncesWhatNodeosWould(t *testing.T) {
+	host, err := os.Hostname()
+	must(t, err)
+	m := newMachine(t, containerINI+"p2p-listen-endpoint = 0.0.0.0:9876\np2p-listen-endpoint = 0.0.0.0:9877:blk:1MB/s\n"+
+		"p2p-server-address = first.example:2\n")
+	m.inContainer("", "9876/tcp 0.0.0.0:20002", "9877/tcp 0.0.0.0:20001")
+	got := nodeargs.Values(nodeSettings(t, m.plan()), "p2p-server-address")
+	if want := []string{host + ":20001:blk", "first.example:2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

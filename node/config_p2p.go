@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -87,29 +86,12 @@ func advertisedAddresses(before, after, addresses []string) (public []string) {
 		}
 		address, ok := addressOf[e]
 		if !ok {
-			address = defaultAdvertisedAddress(e)
+			address = netaddr.Advertised(e)
 		}
 		delete(addressOf, e)
 		public = append(public, address)
 	}
 	return public
-}
-
-// defaultAdvertisedAddress returns what nodeos advertises for an endpoint without a public address.
-func defaultAdvertisedAddress(endpoint string) string {
-	host, port, rest := options.SplitEndpoint(endpoint)
-	if host == "" || host == "0.0.0.0" || host == "[::]" {
-		if name, err := os.Hostname(); err == nil {
-			host = name
-		}
-	}
-	address := host + ":" + port
-	for _, kind := range []string{":trx", ":blk"} {
-		if strings.HasPrefix(rest, kind) {
-			address += kind
-		}
-	}
-	return address
 }
 
 func withoutRepeats(list []string) (unique []string) {

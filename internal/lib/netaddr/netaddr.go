@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +28,23 @@ func Split(address string) (host, port, rest string) {
 		return host, port[:end], port[end:]
 	}
 	return host, port, ""
+}
+
+// Advertised returns what nodeos advertises for a p2p endpoint without a public address.
+func Advertised(endpoint string) string {
+	host, port, rest := Split(endpoint)
+	if host == "" || host == "0.0.0.0" || host == "[::]" {
+		if name, err := os.Hostname(); err == nil {
+			host = name
+		}
+	}
+	address := host + ":" + port
+	for _, kind := range []string{":trx", ":blk"} {
+		if strings.HasPrefix(rest, kind) {
+			address += kind
+		}
+	}
+	return address
 }
 
 // Names maps host names, in lower case and without a final dot, to their IP addresses. The key [ThisHost] has the
