@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -24,10 +25,8 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 		}
 		for _, listener := range n.Listeners(category) {
 			host, port, err := net.SplitHostPort(listener)
-			for _, network := range ctr.NetworkSettings.Networks {
-				if err == nil && network.IPAddress != "" && !isLoopback(host) {
-					return Endpoint{Address: net.JoinHostPort(network.IPAddress, port)}
-				}
+			if ip := ctr.addressFor(host); err == nil && ip != "" && !isLoopback(host) {
+				return Endpoint{Address: net.JoinHostPort(ip, port)}
 			}
 			if outerHost, outerPort := publishedAddress(ctr, port, "", ""); outerPort != "" { // a rootless container has no address
 				if ip := net.ParseIP(outerHost); ip != nil && ip.IsUnspecified() {
@@ -42,6 +41,19 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 		chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw"),
 		net: find("net_ro"),
 	}
+}
+
+// addressFor returns the container's IP address on the network of a listener's host, or else on its first network. It
+// returns "" if the container has none.
+func (c *container) addressFor(host string) (ip string) {
+	networks := c.NetworkSettings.Networks
+	for _, name := range slices.Sorted(maps.Keys(networks)) {
+		if host != "" && networks[name].IPAddress == host {
+			return host
+		}
+		ip = cmp.Or(ip, networks[name].IPAddress)
+	}
+	return ip
 }
 
 func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {

@@ -91,6 +91,20 @@ func TestAttachAsksAContainerForItsCallersAtItsNetAPI(t *testing.T) {
 	}
 }
 
+func TestAContainerIsAskedOnTheNetworkThatItListensOn(t *testing.T) {
+	m := newMachine(t, "plugin = eosio::chain_api_plugin\nhttp-server-address = 172.19.0.2:8888\n")
+	m.inContainer("")
+	n, err := m.options.Find(m.system)
+	must(t, err)
+	ctr := &container{}
+	ctr.NetworkSettings.Networks = map[string]network{"a": {IPAddress: "172.18.0.2"}, "b": {IPAddress: "172.19.0.2"}}
+	for range 100 { // the order of a map varies
+		if got, want := endpoints(n, ctr).chain.Address, "172.19.0.2:8888"; got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestDetachKnowsThePeersOfAContainerByItsNames(t *testing.T) {
 	const refusal = "would receive no blocks"
 	in := func(name, status, networkName string, aliases ...string) container {
