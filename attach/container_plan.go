@@ -57,6 +57,9 @@ func (p *Plan) planVolumes(ctr *container) error {
 	return nil
 }
 
+// shortIDLength is the length of the abbreviated ID, which an engine adds to a container's aliases.
+const shortIDLength = 12
+
 // listNetworks names the addresses at which other containers reach the node.
 func (p *Plan) listNetworks(ctr *container) {
 	networks := ctr.NetworkSettings.Networks
@@ -69,7 +72,8 @@ func (p *Plan) listNetworks(ctr *container) {
 			known = append(known, ctr.name())
 		}
 		for _, alias := range append(slices.Clone(networks[name].Aliases), networks[name].IPAddress) {
-			if !strings.HasPrefix(ctr.ID, alias) && !slices.Contains(known, alias) {
+			isID := len(alias) >= shortIDLength && strings.HasPrefix(ctr.ID, alias)
+			if alias != "" && !isID && !slices.Contains(known, alias) {
 				known = append(known, alias)
 			}
 		}

@@ -31,6 +31,16 @@ func TestThePlanNamesAContainersNetworks(t *testing.T) {
 	m.planHas("network chain: other containers no longer reach nodeos as bp or nodeos\n", "the peer relay:9876", "!example.org")
 }
 
+func TestThePlanNamesAnAliasThatBeginsTheContainersID(t *testing.T) {
+	ctr := &container{ID: "db" + strings.Repeat("0", 62), Name: "/bp"}
+	ctr.NetworkSettings.Networks = map[string]network{"chain": {Aliases: []string{"db", ctr.ID[:12]}}}
+	p := &Plan{Settings: &Settings{}}
+	p.listNetworks(ctr)
+	if got, want := fmt.Sprint(*p.Settings), "as bp or db]"; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q in it", got, want)
+	}
+}
+
 func TestAContainersProgramIsFoundOnTheHost(t *testing.T) {
 	m := newMachine(t, containerINI)
 	m.inContainer("")
