@@ -39,7 +39,8 @@ func Find(root, home string) ([]Neighbor, error) {
 		if info, err := os.Stat(other.Home); err == nil {
 			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
 		}
-		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), nil, nil) // invalid configs have ports too
+		environ, _ := instance.Environment(root, other.Home)                              // only root may be able to read it
+		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), environ, nil) // invalid configs have ports too
 		if n.Config != nil {
 			n.folders = chainFolders(n.Config)
 		}

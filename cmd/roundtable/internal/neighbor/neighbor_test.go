@@ -47,3 +47,19 @@ func TestConflictsAreFoundByWhatASettingNames(t *testing.T) {
 		}
 	}
 }
+
+func TestANeighborsEnvironmentOverridesItsPorts(t *testing.T) {
+	root := t.TempDir()
+	install(t, filepath.Join(root, instance.DefaultHome), 0, "127.0.0.1:8888", "")
+	files.Write(t, filepath.Join(root, instance.Default.EnvironmentFile()), "ROUNDTABLE_NODE_HTTP=127.0.0.1:8889\n")
+	for http, want := range map[string]int{"127.0.0.1:8888": 0, "127.0.0.1:8889": 1} {
+		home := t.TempDir()
+		neighbors, err := Find(root, home)
+		if err != nil || len(neighbors) != 1 {
+			t.Fatalf("got %v and %v, want one neighbor", neighbors, err)
+		}
+		if got := neighbors[0].Conflicts(install(t, home, 1, http, "")); len(got) != want {
+			t.Errorf("%s: got the conflicts %v, want %d", http, got, want)
+		}
+	}
+}
