@@ -26,6 +26,18 @@ func TestText(t *testing.T) {
 	}
 }
 
+func TestAKeyIsFoundAfterAnEscapedLineBreak(t *testing.T) {
+	quoted := `"keys:\n5K` + strings.Repeat("a", 49) + `\n"`
+	for name, hide := range map[string]func(string) string{"Text": Text, "Output": Output} {
+		if got, want := hide(quoted), `"keys:\n***\n"`; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+	if !HasKey(quoted) {
+		t.Errorf("HasKey(%s): got false, want true", quoted)
+	}
+}
+
 func TestFieldsHidesOnlySentences(t *testing.T) {
 	Learn([]string{secret})
 	type part struct{ Problem string }

@@ -33,7 +33,8 @@ var (
 		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
 		`(unrecognised option '[^='\s]*=)[^']*`,
-		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`, // a wallet's password
+		`(\\[nrt])5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`, // in quoted text, no word boundary precedes a key on a new line
+		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`,            // a wallet's password
 		`PVT_[A-Z0-9]+_[\w+/=-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
 	}, "|"))
 	login = regexp.MustCompile(`://[^/\s"]+@`)
@@ -50,7 +51,7 @@ func hideCredentials(text string) string {
 	if !slices.ContainsFunc(credentialMarks, func(mark string) bool { return strings.Contains(text, mark) }) {
 		return text
 	}
-	return credentials.ReplaceAllString(text, "${1}${2}${3}${4}${5}${6}${7}"+Hidden)
+	return credentials.ReplaceAllString(text, "${1}${2}${3}${4}${5}${6}${7}${8}"+Hidden)
 }
 
 func hideLogins(text string) string {
@@ -77,7 +78,7 @@ var wholeKey = regexp.MustCompile(strings.Join([]string{
 	`-----BEGIN [A-Z ]*PRIVATE KEY-----`,
 	`\bPW5[1-9A-HJ-NP-Za-km-z]{50}\b`,
 	`PVT_[A-Z0-9]{2,3}_[\w+/=-]{40,}`,
-	`\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
+	`(?:\b|\\[nrt])5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
 }, "|"))
 
 // HasKey reports whether text contains a private key or a token. It is for data, which Keys would damage.
