@@ -52,7 +52,7 @@ const quotedPart = `'[^']*'|"(?:[^"\\]|\\.)*"`
 
 var (
 	assignment = regexp.MustCompile(`(?ms)^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:` + quotedPart + `)[ \t]*)*)` +
-		`((?:[^\\\n]|\\.)*)`)
+		`((?:[ \t]*(?:[^\\\n \t]|\\.))*)`)
 	exportLine      = regexp.MustCompile(`(?m)^[ \t]*export[ \t]+\w+=`)
 	quotedParts     = regexp.MustCompile(`(?s)` + quotedPart)
 	escapeInQuotes  = regexp.MustCompile("\\\\(?:([\"\\\\`$])|\n)")
@@ -69,7 +69,7 @@ func parseEnvironment(text string) (pairs []string) {
 				pair += inner
 			}
 		}
-		pairs = append(pairs, pair+escapeElsewhere.ReplaceAllString(strings.TrimRight(m[3], " \t"), "$1"))
+		pairs = append(pairs, pair+escapeElsewhere.ReplaceAllString(m[3], "$1"))
 	}
 	return pairs
 }

@@ -15,6 +15,7 @@ func TestParseEnvironment(t *testing.T) {
 		" A = one two \r\nB=\n":               {"A=one two", "B="},
 		`A="x \" \n $y" 'z\'`:                 {`A=x " \n $yz\`},
 		`A=["a", "b"] # stays`:                {`A=["a", "b"] # stays`},
+		`A=one\  `:                            {"A=one "},
 		"A=one\\\ntwo\nB='x\nC=y'":            {"A=onetwo", "B=x\nC=y"},
 	} {
 		if got := parseEnvironment(text); !slices.Equal(got, want) {
