@@ -28,12 +28,13 @@ type contextView struct {
 
 func describeContext(c *target.Contexts, name string) contextView {
 	p := c.Contexts[name]
+	p.TokenFile = exit.Scrub(p.TokenFile) // it may be a token that was put there by mistake
 	s := contextView{Name: name, Current: name == c.Current, Profile: p}
 	switch {
 	case p.Token != "":
 		s.Token = "stored"
 	case p.TokenFile != "":
-		s.Token = "in " + exit.Scrub(p.TokenFile)
+		s.Token = "in " + p.TokenFile
 	}
 	return s
 }

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/test/files"
 )
 
 // TestContexts: adds, shows, uses and removes contexts. The token is never printed.
@@ -49,6 +50,16 @@ func TestContexts(t *testing.T) {
 	info, err := os.Stat(file)
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", info.Mode(), err)
+	}
+}
+
+func TestATokenInPlaceOfItsFileIsHiddenInEveryFormat(t *testing.T) {
+	files.Write(t, configHome(t), "[contexts.prod]\nservers = ['https://m1:9080']\ntoken_file = '"+secretToken+"'\n")
+	for _, format := range []string{"table", "json", "yaml"} {
+		code, out, errs := command("context", "show", "prod", "--output", format)
+		if code != exit.OK || strings.Contains(out, "S3cret") {
+			t.Errorf("%s: got exit code %d and %s%s, want the context without its token", format, code, out, errs)
+		}
 	}
 }
 
