@@ -78,7 +78,8 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 		if bad == 0 {
 			return missing
 		}
-		return exit.New(exit.Failed, view.Plural(bad, "repository")+" cannot be used", "fix what is listed above, and check again")
+		unusable := hint.New(view.Plural(bad, "repository")+" cannot be used", "fix what is listed above, and check again")
+		return exit.From(exit.Failed, errors.Join(unusable, missing))
 	})
 	from.addFlags(cmd)
 	return cmd

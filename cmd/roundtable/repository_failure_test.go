@@ -33,6 +33,18 @@ func TestBackupCheckTellsARefusalFromSilence(t *testing.T) {
 	}
 }
 
+func TestBackupCheckListsAMissingHookBesideABadRepository(t *testing.T) {
+	home := t.TempDir()
+	writeFile(t, filepath.Join(home, "config.toml"), "[manager]\nid = 'b'\n[backup]\npre_hook = 'none'\n"+
+		"[backup.repositories.far]\nurl = 'file://"+filepath.Join(home, "unmounted")+"'\n")
+	code, _, errs := command("backup", "check", "--home", home)
+	for _, want := range []string{"1 repository cannot be used", "backup.pre_hook"} {
+		if code != exit.Failed || !strings.Contains(errs, want) {
+			t.Errorf("got exit code %d and %s, want a failure with %q", code, errs, want)
+		}
+	}
+}
+
 func TestOnlyAnInterruptedRestorePromisesToResume(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
