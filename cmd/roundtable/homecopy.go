@@ -161,8 +161,10 @@ func (r *importResult) print(w *term.Printer) {
 	}
 }
 
-// sectionsNeedingReload are the shared sections of config.toml that a manager reads only when it starts.
-var sectionsNeedingReload = []string{"finalizer", "last_resort"}
+// topicsNeedingReload are the shared sections of config.toml that a manager reads only when it starts.
+var topicsNeedingReload = map[string]sharedconf.Topic{
+	"finalizer": sharedconf.Finalizer, "last_resort": sharedconf.LastResort,
+}
 
 // reloadIfNeeded applies the imported settings, including any left pending by an earlier import.
 func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before *config.Config) error {
@@ -180,7 +182,8 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	statusCtx, cancelStatus := context.WithTimeout(ctx, importRequestTimeout)
 	defer cancelStatus()
 	status, statusErr := cl.Overview(statusCtx)
-	waiting, blocker := assessReload(status.Alerts, after.Manager.ID, before.Changes(after, config.Live))
+	waiting, blocker := assessReload(status.Alerts, after.Manager.ID, before.Changes(after, config.Live),
+		after.Manager.OwnSettings)
 	switch _, keeperErr := keeper.Inspect(after.Manager.Home); {
 	case !waiting && len(before.Changes(after, config.AtManager)) == 0:
 		return nil
@@ -204,17 +207,28 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 
 // assessReload reports whether a member's shared settings need a reload, and any reason not to reload automatically.
 // imported lists the changed config keys that normally apply at once; a manager may defer even these until a reload.
-func assessReload(alerts []wire.Alert, member string, imported []string) (waiting bool, blocker string) {
+// own is manager.own_settings.
+func assessReload(alerts []wire.Alert, member string, imported, own []string) (waiting bool, blocker string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {
-		inSection := func(key string) bool { return strings.HasPrefix(key, a.Subject+".") }
-		switch waits := a.Code == alert.SettingWaits && a.Member == member; {
-		case waits && (slices.Contains(sectionsNeedingReload, a.Subject) || slices.ContainsFunc(imported, inSection)):
-			waiting = true
-		case waits:
-			blocker = "it would also apply your change to [" + a.Subject + "]"
-		case slices.Contains(risks, a.Code):
+		if slices.Contains(risks, a.Code) {
 			blocker = "it may cost slots (" + a.Summary + ")"
+		}
+		if a.Code != alert.SettingWaits || a.Member != member {
+			continue
+		}
+		if topic, ok := topicsNeedingReload[a.Subject]; ok && !slices.Contains(own, topic.Group()) {
+			waiting = true
+			continue
+		}
+		inSection := func(key string) bool { return strings.HasPrefix(key, a.Subject+".") }
+		isUnrelated := func(word string) bool {
+			return inSection(word) && !slices.Contains(imported, strings.TrimSuffix(word, ","))
+		}
+		hasImported := slices.ContainsFunc(imported, inSection)
+		waiting = waiting || hasImported
+		if !hasImported || slices.ContainsFunc(strings.Fields(a.Text), isUnrelated) { // the text lists the waiting keys
+			blocker = "it would also apply your change to [" + a.Subject + "]"
 		}
 	}
 	return waiting, blocker
