@@ -94,7 +94,7 @@ func parseAsWritten(file string, text []byte) (map[string]fields.Field, error) {
 }
 
 var (
-	privateKeyPattern = regexp.MustCompile(`PVT_K1_\w+|\b5\w{50}\b`)
+	privateKeyPattern = regexp.MustCompile(`PVT_K1_\w+|5\w{50}\b`) // a key may follow a letter, as in \n
 	blsKeyPattern     = regexp.MustCompile(`PVT_BLS_[\w+/-]{20}`)
 )
 

@@ -18,3 +18,13 @@ func TestARetainedKeyIsRecognizedInAHomeWithBrackets(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestASigningKeyIsRecognizedAfterAnEscapedLineBreak(t *testing.T) {
+	const key = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3" // nodeos' public development key
+	dir := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(dir, "keys"), []byte(key), 0o600))
+	keys := readHostKeys(&config.Config{Manager: config.Manager{Home: dir}})
+	if got, want := keys.find([]byte(`printf 'default\n`+key+`\n'`)), "a block-signing key"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
