@@ -25,6 +25,7 @@ import (
 // reservedNames matches the fixed names that the manager uses in a home. See docs/reference/files.md.
 var reservedNames = regexp.MustCompile(`^(config\.toml|finalizer-key\.ini|keys\.retained-.*|found|current|init\.\w+|` +
 	`snapshot\.bin|manager\.lock|\w+\.sock|raft(\..*)?|backup/swap\.json|` +
+	`halted|attached\.invitation|tls/previous\.key|` +
 	`finalizer-checks|replaced|jobs|log|reader|versions|downloads|configs|configmap|` +
 	`(finalizer|logging|votes|timeline|attached|tokens|joined|configured|notified|synced)\.json)(/|$)`)
 

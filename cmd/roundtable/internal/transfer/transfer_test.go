@@ -235,6 +235,7 @@ func TestInUse(t *testing.T) {
 	h := newFullHome(t, "")
 	for name, want := range map[string]bool{
 		"s3.env": true, "jobs.d/new.toml": true, "finalizer-key.ini": true, "keys": true, "s3-new.env": false,
+		"halted": true, "attached.invitation": true, "tls/previous.key": true,
 	} {
 		if got := InUse(h.config(), h.path(name)); got != want {
 			t.Errorf("InUse(%s) = %t, want %t", name, got, want)
