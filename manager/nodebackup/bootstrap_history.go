@@ -52,6 +52,17 @@ func (s *starter) checkSameChain(data initialData) error {
 		"use a snapshot of the chain %s; to change chains, first move the node's blocks and state elsewhere", chain)
 }
 
+// checkReplacesBootSnapshot keeps a snapshot that install would refuse from overwriting the previous one.
+func (s *starter) checkReplacesBootSnapshot(path string) error {
+	if !nodedata.Exists(s.paths.BootSnapshot()) {
+		return nil
+	}
+	if l, err := readLogs(s.paths); err == nil && l.blocks.Empty() {
+		return nil
+	}
+	return s.checkSameChain(initialData{label: "snapshot", snapshot: path})
+}
+
 // install puts fetched data in place. If the node keeps history or has lost its state, a compatible snapshot replaces
 // only the state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong
 // fork.

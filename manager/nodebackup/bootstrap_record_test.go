@@ -2,8 +2,11 @@ package nodebackup
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -245,6 +248,41 @@ func TestASnapshotOfAnotherChainReplacesNoData(t *testing.T) {
 	r.Until("up", running)
 	if got := r.head(0).ChainID; got != otherChain {
 		t.Errorf("once the data is gone: got the chain %s, want %s", got, otherChain)
+	}
+}
+
+func TestASnapshotOfAnotherChainKeepsTheEarlierDownload(t *testing.T) {
+	t.Parallel()
+	other := producing(t)
+	other.head(3)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err := io.WriteString(w, files.Read(t, other.snapshotElsewhere()))
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	other.End()
+	foreign := filepath.Join(t.TempDir(), "latest.bin.gz")
+	files.Write(t, foreign, packed.String())
+
+	r := producing(t)
+	state := fsm.New()
+	state.Cluster.ChainID = r.head(3).ChainID
+	own := files.Read(t, r.snapshotElsewhere())
+	r.End()
+	earlier := r.runner.paths.BootSnapshot()
+	files.Write(t, earlier, own)
+	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: foreign}
+	if err := r.OpenHome(); err != nil {
+		t.Fatal(err)
+	}
+	r.updater.cluster.Store(state)
+	r.RunNode()
+	poll.Value(t, noderig.Patience, "a refusal", r.Alarms, func(alarms []string) bool {
+		return strings.Contains(strings.Join(alarms, "\n"), "another chain")
+	})
+	if files.Read(t, earlier) != own {
+		t.Errorf("%s: got the other chain's snapshot, want the node's own", earlier)
 	}
 }
 

@@ -29,6 +29,8 @@ type unpacker struct {
 	now   func() time.Time
 	step  func(op string)
 	log   *slog.Logger
+	// checkReplacement may refuse a new snapshot file before it replaces Paths.BootSnapshot.
+	checkReplacement func(path string) error
 
 	last unpackResult
 }
@@ -164,8 +166,13 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 		if err := t.prepareFolder(filepath.Dir(to)); err != nil {
 			return "", err
 		}
-		// The previous file is kept until the whole source has been read, because the node may have nothing else to
-		// recover from.
-		return to, u.data.PlaceBootSnapshot(func(f *os.File) error { return t.writeSnapshot(ctx, plain, f) })
+		// The previous file is kept until the whole source has been read and checked, because the node may have nothing
+		// else to recover from.
+		return to, u.data.PlaceBootSnapshot(func(f *os.File) error {
+			if err := t.writeSnapshot(ctx, plain, f); err != nil {
+				return err
+			}
+			return u.checkReplacement(f.Name())
+		})
 	})
 }

@@ -114,6 +114,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		alarm:    alarm, now: sys.now, step: sys.step, bootstrapRetryDelay: sys.bootstrapRetryDelay, log: log,
 		historyChanged: make(chan struct{}, 1),
 	}
+	s.unpacker.checkReplacement = s.checkReplacesBootSnapshot
 	s.dirty.Store(new(dirtyState))
 	s.history.Store(&nodehistory.Report{History: paths.History()})
 	b := &backups{
