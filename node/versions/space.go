@@ -1,8 +1,10 @@
 package versions
 
 import (
+	"errors"
 	"math"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/meter"
 )
 
@@ -19,6 +21,9 @@ func estimateUnpackedSize(size int64) int64 { return size * unpackRatioTenths / 
 // checkSpace returns ErrNoSpace unless need bytes plus the reserve are free.
 func (h *Home) checkSpace(what string, need int64) error {
 	have, err := h.cfg.Free(h.dir)
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so only a write can tell
+		return nil
+	}
 	if err != nil {
 		return homeError(h.dir, err)
 	}

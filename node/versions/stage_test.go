@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/fsutil"
 )
 
 // TestFolder: an existing folder is used if its version matches.
@@ -197,6 +199,11 @@ func TestNoSpace(t *testing.T) {
 	h = home(t, func(c *Config) { c.Free = func(string) (uint64, error) { return 0, unix.EIO } })
 	_, err = h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}, nil)
 	wantKind(t, err, ErrHome)
+	h = home(t, func(c *Config) { c.Free = func(string) (uint64, error) { return 0, fsutil.ErrUnknownSpace } })
+	_, err = h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}, nil)
+	if err != nil {
+		t.Errorf("on a file system that reports no size: got %v, want the version staged", err)
+	}
 }
 
 // TestFullDisk fills a real file system: the error is clear, and existing versions stay intact.
