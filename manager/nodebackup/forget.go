@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -26,7 +27,7 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 		if needed(id) || (unsettled && pending.Operation != 0 && pending.Backup == id) { // the next operation uses it
 			continue
 		}
-		for _, path := range nodedata.Glob(b.paths.Journal(operationsFolder, id), "*.json") {
+		for _, path := range fsutil.Glob(b.paths.Journal(operationsFolder, id), "*.json") {
 			j, err := b.readJournal(path)
 			if err != nil {
 				b.log.Warn("what an operation left here is not known", logkey.Text, "cannot read an operation's journal",

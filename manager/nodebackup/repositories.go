@@ -21,6 +21,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/proc"
 	"roundtable/logkey"
@@ -358,7 +359,7 @@ func fetchedSnapshot(staging, kind string) (string, error) {
 		}
 		return "", nil
 	}
-	found := nodedata.Glob(staging, "*/*.bin")
+	found := fsutil.Glob(staging, "*/*.bin")
 	if len(found) != 1 {
 		return "", fmt.Errorf("the backup contains %d chain snapshots instead of one", len(found))
 	}

@@ -171,9 +171,8 @@ func (h *Home) removeLeftovers() error {
 	if _, err := os.Lstat(filepath.Join(h.dir, tempLinkName)); err == nil {
 		leftovers = append(leftovers, filepath.Join(h.dir, tempLinkName))
 	}
-	if left, err := filepath.Glob(filepath.Join(h.folder(Genesis), "."+runName+".*")); err == nil {
-		leftovers = append(leftovers, left...) // temporary files of durable.Create
-	}
+	temporary := fsutil.Glob(h.folder(Genesis), "."+runName+".*") // files of durable.Create
+	leftovers = append(leftovers, temporary...)
 	for _, path := range leftovers {
 		if err := os.RemoveAll(path); err != nil {
 			return homeError(path, err)

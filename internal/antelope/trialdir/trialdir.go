@@ -45,8 +45,7 @@ func Choose(places ...string) string {
 // remove the new folder.
 func Make(places ...string) (string, error) {
 	parent := Choose(places...)
-	leftovers, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
-	for _, dir := range leftovers {
+	for _, dir := range fsutil.Glob(parent, prefix+"*") {
 		var s unix.Stat_t
 		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() &&
 			time.Since(time.Unix(s.Mtim.Unix())) > abandonedAfter {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/test/files"
 )
 
 // noexecDir returns a folder on a file system that is mounted noexec.
@@ -42,7 +44,8 @@ func TestATrialAvoidsNoexec(t *testing.T) {
 }
 
 func TestOnlyAbandonedTrialsAreRemoved(t *testing.T) {
-	place, longAgo := t.TempDir(), time.Now().Add(-2*abandonedAfter)
+	place := files.Mkdir(t, filepath.Join(t.TempDir(), "disk[1]")) // a name, not a pattern
+	longAgo := time.Now().Add(-2 * abandonedAfter)
 	stays := map[string]bool{prefix + "killed": false, prefix + "running": true, "other": true}
 	for name := range stays {
 		dir := filepath.Join(place, name)

@@ -15,6 +15,7 @@ import (
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/internal/lib/duration"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
@@ -141,7 +142,7 @@ func (p *Plan) warnAboutExtraJobs() {
 	}
 	paths, err := manager.SharedJobFiles(p.config)
 	if err != nil { // one broken file must not hide the others
-		paths, _ = filepath.Glob(filepath.Join(p.config.Jobs.Dir, "*.toml"))
+		paths = fsutil.Glob(p.config.Jobs.Dir, "*.toml")
 	}
 	for _, path := range paths {
 		name, inHome := userpath.Inside(p.config.Manager.Home, path)
