@@ -28,7 +28,7 @@ func TestText(t *testing.T) {
 
 func TestAKeyIsFoundAfterAnEscapedLineBreak(t *testing.T) {
 	quoted := `"keys:\n5K` + strings.Repeat("a", 49) + `\n"`
-	for name, hide := range map[string]func(string) string{"Text": Text, "Output": Output} {
+	for name, hide := range map[string]func(string) string{"Text": Text, "Output": Output, "NodeLine": NodeLine} {
 		if got, want := hide(quoted), `"keys:\n***\n"`; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
