@@ -119,6 +119,7 @@ func readHostKeys(c *config.Config) hostKeys {
 	}
 	for path, description := range map[string]string{
 		c.TLS.CAKey: "the CA key", c.TLS.Key: "this member's TLS key", c.TLS.GossipKey: "the gossip key",
+		c.TLS.CAKey + ".next": "the next CA key", c.TLS.CAKey + ".last": "the previous CA key", // see package security
 	} {
 		if text, _ := textfile.Read(path); withoutSpace(text) != "" {
 			keys.descriptions[withoutSpace(text)] = description

@@ -217,12 +217,14 @@ func TestOnlyTheGossipKeyOpensAnExport(t *testing.T) {
 func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 	source := newFullHome(t, "")
 	source.put("ca.key", rand.Text())
+	source.put("ca.key.last", rand.Text())
 	c := source.config()
 	c.TLS.CAKey = source.path("ca.key")
 	for want, content := range map[string]string{
 		"a block-signing key": "KEY=" + source.read("keys"),
 		"BLS key":             "PVT_BLS_" + rand.Text(),
 		"the CA key":          source.read("ca.key"),
+		"previous CA key":     source.read("ca.key.last"),
 	} {
 		source.put("jobs.d/notes", content)
 		if _, err := Export(c); !strings.Contains(fmt.Sprint(err), want) {
