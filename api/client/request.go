@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,7 @@ const (
 	// If there is no response within this delay, the request is also sent to the next server.
 	readHedgeDelay   = 300 * time.Millisecond
 	changeHedgeDelay = 500 * time.Millisecond
+	startHedgeDelay  = 2 * time.Second  // the server waits for new reports before it refuses an operation
 	yieldHedgeDelay  = 10 * time.Second // the server waits for the end of the production window
 
 	yieldPath   = "/cluster/yield"
@@ -40,6 +42,9 @@ const (
 	maxRateLimitWait = time.Minute            // total per call
 	maxResponse      = 16 << 20               // bytes
 )
+
+// startPath matches the routes that start an operation, except a handoff, which may be urgent.
+var startPath = regexp.MustCompile(`^/cluster/(restart|upgrade|rollout|backup|backups/.+|plans/.+/run)$`)
 
 // Option adjusts one call.
 type Option func(*request)
@@ -90,6 +95,9 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		if r.key == "" && !c.cfg.Direct {
 			r.key = rand.Text()
 		}
+	}
+	if method == http.MethodPost && startPath.MatchString(u.Path) {
+		r.hedge = startHedgeDelay
 	}
 	if u.Path == yieldPath {
 		r.hedge = yieldHedgeDelay

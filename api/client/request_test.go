@@ -186,6 +186,23 @@ func TestSlowRoutesAreNotHedgedEarly(t *testing.T) {
 	})
 }
 
+// A server takes over a second to refuse an operation. An attempt begun meanwhile would leave the outcome unknown.
+func TestRefusedOperationHasAKnownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refuse := delayed(1300*time.Millisecond, reject(409, "refused"))
+		for _, route := range []string{"restart", "upgrade", "rollout", "backup", "backups/scan", "plans/p/run"} {
+			c, n := connect(t, Config{}, refuse, refuse)
+			resp, err := c.Do(t.Context(), "POST", "/cluster/"+route, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if errors.Is(resp.Err(), ErrUnknownOutcome) || len(n.notices) > 0 {
+				t.Errorf("%s: %v, notices %q", route, resp.Err(), n.notices)
+			}
+		}
+	})
+}
+
 func TestOptionsAndRawBodies(t *testing.T) {
 	const body = `{"operation":"7","future":true}`
 	c, n := connect(t, Config{}, reply(202, body))
