@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -160,6 +161,10 @@ func checkTemplateEdits(ctx context.Context, con *console, c *config.Config) (do
 		return nil, nil
 	}
 	certain, err := nodeupdate.CheckTemplate(ctx, c, con.now())
+	if moved := checkEditedFolders(c); moved != nil && (err == nil || !certain) {
+		certain = true
+		err = moved
+	}
 	refusal, refused := errors.AsType[*node.ConfigError](err)
 	if !refused {
 		return nil, nil
@@ -170,6 +175,15 @@ func checkTemplateEdits(ctx context.Context, con *console, c *config.Config) (do
 		return nil, problem
 	}
 	return problem, nil
+}
+
+// checkEditedFolders returns the refusal of an option such as blocks-dir, with which the node would miss its data.
+func checkEditedFolders(c *config.Config) error {
+	_, err := nodeupdate.PreviewStart(c)
+	if refusal, refused := errors.AsType[*node.ConfigError](err); refused && strings.HasSuffix(refusal.Key, "-dir") {
+		return refusal
+	}
+	return nil
 }
 
 // configWarnings returns the warnings for a valid file. envErr is the error from reading the environment file.

@@ -210,6 +210,16 @@ func TestConfigCheckRefusesAFolderWithoutTheNodesData(t *testing.T) {
 	}
 	p.write("nodeos.ini", "blocks-dir = "+p.home+"/node/data/blocks\n")
 	mustRun(t, "config", "check", "--home", p.home)
+
+	p.edit("data_dir = \"other\"\n", "")
+	p.write("nodeos.ini", "blocks-dir = elsewhere\n")
+	code, _, errs := command("config", "check", "--home", p.home)
+	if code != exit.Failed || !strings.Contains(errs, "nodeos.ini: blocks-dir") {
+		t.Errorf("got exit code %d and %q, want 1 for blocks-dir in nodeos.ini", code, errs)
+	}
+	p.write("node/data/elsewhere/blocks.log", "data")
+	must(t, os.RemoveAll(filepath.Join(p.home, "node/data/blocks")))
+	mustRun(t, "config", "check", "--home", p.home)
 }
 
 func TestConfigCheckRefusesWhatTheManagerRejectsInTheTemplate(t *testing.T) {
