@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 
 // defaultChain is the id of the chain that nodeos creates when it has neither data nor a genesis.
 const defaultChain = "8a34ec7df1b8cd06ff4a8abbaa7cc50300823350cadc59ab296cb00d104d2b8f"
+
+var chainIDPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // chainController binds the cluster to the chain of this member's node. It runs on every member with a node, because
 // reports carry only a prefix of the chain id.
@@ -101,6 +104,10 @@ func checkChainDigits(id, own string) error {
 func checkChainID(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
 	if id == s.Cluster.ChainID {
 		return nil
+	}
+	if !chainIDPattern.MatchString(id) {
+		return Refuse(fsm.ErrConfig, "a chain ID must have 64 lowercase hex digits",
+			"take the id from a node's /v1/chain/get_info")
 	}
 	if holder := s.Lease.Holder; !vacant(s, now) && !onChain(peers[holder], id) {
 		return Refuse(fsm.ErrConfig, holder+" holds the lease on the current chain",

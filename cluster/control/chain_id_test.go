@@ -67,6 +67,17 @@ func TestChainIsCorrected(t *testing.T) {
 	}
 }
 
+func TestMalformedChainIDIsNotBlamedOnTheHolder(t *testing.T) {
+	s, peers := world()
+	s.Cluster.ChainID = firstChain
+	for _, id := range []string{"", "abc", strings.Repeat("A", 64)} {
+		err := checkChainID(s, peers, id, 101)
+		if !errors.Is(err, fsm.ErrConfig) || !strings.Contains(err.Error(), "64 lowercase hex digits") {
+			t.Errorf("%q: %v", id, err)
+		}
+	}
+}
+
 func TestOperatorChangesTheChain(t *testing.T) {
 	s, peers := world()
 	m := newMachine(t, newGroup(s, peers), "b", incB)
