@@ -16,7 +16,7 @@ var (
 		`domain|email|endpoint|host|hostname|lang|member|name|network|node|peer|prefix|producer|profile|project|` +
 		`region|server|type|tz|user|username|zone)s?$|^project_id$|(chain|member)_id$`)
 	// credentialName matches further names of secrets. IsSecretName cannot be extended, since InText depends on it.
-	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
+	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|pw|secret_id)$`)
 	// lookalikeName matches names that only look secret. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
 	// simpleName matches values too simple to contain a password. It is used only if publicName matches the name.

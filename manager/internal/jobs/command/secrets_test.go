@@ -123,6 +123,7 @@ func TestAPlaceWithoutASecretIsStoredUnchanged(t *testing.T) {
 func TestASimpleSecretIsNotStored(t *testing.T) {
 	for _, c := range []struct{ name, value, secret string }{
 		{"PASSPHRASE", "swordfish", "swordfish"},
+		{"WALLET_PW", "swordfish", "swordfish"},
 		{"PIN", "83749201", "83749201"},
 		{"SECRET", "/swordfish/again", "swordfish"},
 		{"LOGIN", "indexer:swordfish", "swordfish"},
