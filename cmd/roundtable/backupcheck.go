@@ -117,13 +117,14 @@ func selectRepositories(home string, from directRepository, args []string) (list
 }
 
 type namedRepository struct {
-	name     string
-	flags    directRepository
-	readOnly bool
+	name       string
+	flags      directRepository
+	readOnly   bool
+	recipients []string
 }
 
 func configuredRepository(name string, r config.Repository) namedRepository {
-	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r.ReadOnly}
+	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r.ReadOnly, r.Recipients}
 }
 
 // folderTimeout is how long a check waits for a folder. It lets a sleeping disk spin up.
@@ -170,6 +171,11 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 			v.Backups++
 		}
 	})
+	if err == nil && !c.readOnly && len(c.recipients) > 0 { // a backup would refuse one that was added later
+		r.Recipients = c.recipients
+		ready := worker.Job{Do: worker.DoReady, Repository: r, Source: &backup.Source{}}
+		err = runJob(ctx, ready, func(worker.Line) {})
+	}
 	switch {
 	case errors.Is(err, backup.ErrNoRepository) && !c.readOnly:
 		v.State = "empty: the first backup creates the repository, unless `backup list` has backups under its name"

@@ -9,9 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"roundtable/backup"
 	"roundtable/backup/worker"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/config"
+	"roundtable/test/files"
 )
 
 func TestBackupCheckTellsARefusalFromSilence(t *testing.T) {
@@ -42,6 +46,29 @@ func TestBackupCheckListsAMissingHookBesideABadRepository(t *testing.T) {
 		if code != exit.Failed || !strings.Contains(errs, want) {
 			t.Errorf("got exit code %d and %s, want a failure with %q", code, errs, want)
 		}
+	}
+}
+
+func TestBackupCheckRefusesAnAddedRecipient(t *testing.T) {
+	key, _, keyErr := worker.NewKey(time.Now())
+	_, added, addedErr := worker.NewKey(time.Now())
+	if err := errors.Join(keyErr, addedErr); err != nil {
+		t.Fatal(err)
+	}
+	keyFile := files.Write(t, filepath.Join(t.TempDir(), "backup.key"), key)
+	settings := config.Repository{URL: "file://" + t.TempDir(), EncryptionKeyFile: keyFile}
+	create := worker.Job{Do: worker.DoReady, Create: true, Source: &backup.Source{}}
+	create.Repository = worker.Repository{URL: settings.URL, Key: string(key)}
+	if err := runJob(t.Context(), create, func(worker.Line) {}); err != nil {
+		t.Fatal(err)
+	}
+	if got := checkRepository(t.Context(), configuredRepository("far", settings)).Problem; got != "" {
+		t.Fatalf("without recipients: got the problem %q, want none", got)
+	}
+	settings.Recipients = []string{added}
+	const want = "a recipient was added"
+	if got := checkRepository(t.Context(), configuredRepository("far", settings)).Problem; !strings.Contains(got, want) {
+		t.Errorf("got the problem %q, want %q", got, want)
 	}
 }
 
