@@ -34,6 +34,15 @@ var systemFiles = strings.Fields(`/usr /bin /sbin /lib /lib32 /lib64 /nix/store
 	/etc/ssl/openssl.cnf /etc/terminfo /etc/timezone /etc/wgetrc /run/systemd/resolve
 	/dev/random /dev/urandom /sys/devices/system/cpu /sys/fs/cgroup /sys/kernel/mm/transparent_hugepage`)
 
+// systemPaths returns those of systemFiles that exist.
+func systemPaths() (found []string) {
+	for _, pattern := range systemFiles {
+		paths, _ := filepath.Glob(pattern) // the patterns are valid
+		found = append(found, paths...)
+	}
+	return found
+}
+
 // procFiles are readable by every command, as is the /proc folder of its first process. The rest of /proc is hidden,
 // because nodeos' arguments may contain keys.
 var procFiles = strings.Fields(`/proc/cpuinfo /proc/filesystems /proc/loadavg /proc/meminfo /proc/stat /proc/uptime
@@ -46,7 +55,8 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	jobs := nodedirs.Resolve(g.Jobs)
 	mounts := ownMounts()
 	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
-	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs, append(slices.Clone(c.Read), p.Args...))) {
+	system := systemPaths()
+	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs, slices.Concat(c.Read, p.Args, system))) {
 		if path != "" {
 			r.secrets = append(r.secrets, resolveSecret(mounts, path))
 		}
@@ -58,11 +68,8 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	for _, path := range append([]string{p.Dir, temp}, devices...) {
 		r.rules = append(r.rules, rule{nodedirs.Resolve(path), accessWrite})
 	}
-	for _, pattern := range systemFiles {
-		paths, _ := filepath.Glob(pattern) // the patterns are valid
-		for _, path := range paths {
-			r.grantRead(nodedirs.Resolve(path))
-		}
+	for _, path := range system {
+		r.grantRead(nodedirs.Resolve(path))
 	}
 	for _, arg := range p.Args[1:] {
 		info, err := os.Stat(arg)

@@ -6,11 +6,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"roundtable/fsm"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/manager/internal/jobs/spec"
 )
 
 func TestACommandCannotReadKeys(t *testing.T) {
@@ -48,6 +51,25 @@ func TestACommandCannotReadKeys(t *testing.T) {
 	expect(t, r.run(t.Context(), "cat", filepath.Join(r.root, "elsewhere")), fsm.EndFinal, "")
 	expect(t, r.run(t.Context(), "cat", filepath.Join(r.home, "keys")), fsm.EndError, "Permission denied")
 	expect(t, r.run(t.Context(), "ls", r.home), fsm.EndError, "Permission denied")
+}
+
+func TestKeysStayHiddenInAJobsFolderAmongTheSystemFiles(t *testing.T) {
+	usr := nodedirs.Resolve(t.TempDir())
+	before := systemFiles
+	systemFiles = []string{usr}
+	t.Cleanup(func() { systemFiles = before })
+	g := Guard{Jobs: filepath.Join(usr, "local/etc/jobs.d")}
+	key := filepath.Join(g.Jobs, "keys/spare.key")
+	must(t, os.MkdirAll(filepath.Dir(key), 0o700))
+	must(t, os.WriteFile(key, []byte(testKey), 0o600))
+
+	rules, err := g.rules(plan{Program: "/bin/true", Args: []string{"true"}, Dir: t.TempDir()}, spec.Command{}, t.TempDir())
+	must(t, err)
+	for path := key; path != "/"; path = filepath.Dir(path) {
+		if slices.Contains(rules, rule{path, accessRead}) {
+			t.Errorf("got read access to %s, want none to the key %s", path, key)
+		}
+	}
 }
 
 func TestAJobsFolderBehindALink(t *testing.T) {
