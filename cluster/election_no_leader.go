@@ -55,8 +55,9 @@ func (c *Cluster) diagnoseNoLeader() {
 // removed member no longer receives updates.
 func (c *Cluster) Removed() bool { return c.removed.Load() || c.banned(c.cfg.ID) }
 
-// refusal returns the error from a member that rejects this one, or nil if none does.
-func (c *Cluster) refusal() error {
+// refusal returns the error from a member that rejects this one, or nil if none does. A removal outranks any other
+// reason.
+func (c *Cluster) refusal() (first error) {
 	for _, s := range c.servers() {
 		if string(s.ID) == c.cfg.ID {
 			continue
@@ -71,9 +72,12 @@ func (c *Cluster) refusal() error {
 		if err == nil {
 			_ = conn.Close()
 		}
-		if refused := (*refusedError)(nil); errors.As(err, &refused) {
+		if refusedWith(err, errBanned) {
 			return err
 		}
+		if _, refused := errors.AsType[*refusedError](err); refused && first == nil {
+			first = err
+		}
 	}
-	return nil
+	return first
 }

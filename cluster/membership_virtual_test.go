@@ -36,6 +36,34 @@ func (w *world) voters() string {
 	return out
 }
 
+func TestVirtualARemovedMemberAsksPastOneOfAnotherGroup(t *testing.T) {
+	virtual(t, 3, func(w *world) error {
+		err := errors.Join(w.makeLeader("m2"), w.crash("m3"))
+		if err != nil {
+			return err
+		}
+		time.Sleep(30 * time.Second)
+		err = errors.Join(w.remove("m2", "m3"), w.crash("m1"))
+		if err != nil {
+			return err
+		}
+		// The host of m1 is set up anew and founds another group, so it rejects m3 for another reason than m2 does.
+		w.hub.Cut("m1", "m2")
+		w.hub.Cut("m2", "m1")
+		w.empty("m1")
+		err = w.open("m1")
+		if err != nil {
+			return err
+		}
+		time.Sleep(time.Minute)
+		err = w.open("m3")
+		if err != nil {
+			return err
+		}
+		return w.until("m3 knows that it was removed", w.members["m3"].Removed)
+	})
+}
+
 func TestVirtualRemove(t *testing.T) {
 	virtual(t, 3, func(w *world) error {
 		for _, id := range w.ids {
