@@ -67,6 +67,21 @@ func TestDoctorNamesMistakes(t *testing.T) {
 			p.edit("\n[node]\n", "\n[node]\ndata_dir = \"/srv/rt-test\"\n")
 			p.service("ProtectSystem=strict\nReadWritePaths=-" + p.home)
 		}},
+		"a hidden bootstrap script": {failed, "service", "the unit hides", func(p *patient) {
+			script := p.write("fetch.sh", "#!/bin/sh\n")
+			must(p.t, os.Chmod(script, 0o700))
+			p.edit("\n[bootstrap]\n", "\n[bootstrap]\nscript = \"fetch.sh\"\n")
+			p.service("InaccessiblePaths=-" + script)
+		}},
+		"a scratch folder that the service may not write": {failed, "service", "-/srv/rt-test", func(p *patient) {
+			p.add("[backup]\nscratch = \"/srv/rt-test\"")
+			p.service("ProtectSystem=strict\nReadWritePaths=-" + p.home)
+		}},
+		"a hidden read-only repository": {failed, "service", "the unit hides", func(p *patient) {
+			dir := p.t.TempDir()
+			p.add("[backup.repositories.theirs]\nread_only = true\nurl = \"file://" + dir + "\"")
+			p.service("InaccessiblePaths=-" + dir)
+		}},
 		"a unit that fails": {failed, "service", "status 226", func(p *patient) {
 			p.service("ActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=226")
 		}},

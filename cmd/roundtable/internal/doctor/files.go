@@ -44,7 +44,7 @@ func (e *exam) filesToRead() []string {
 	files := []string{ // settings tagged as secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
 		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook, c.Upgrade.TokenFile, c.TLS.CAKey,
-		c.Notify.HeartbeatFile, c.Backup.PreHook, c.Backup.PostHook, c.Backup.VolumeDriver,
+		c.Notify.HeartbeatFile, c.Backup.PreHook, c.Backup.PostHook, c.Backup.VolumeDriver, c.Bootstrap.Script,
 	}
 	others := []string{
 		c.TLS.CA, c.TLS.Cert, c.Jobs.Dir, c.Node.ConfigTemplate, c.Reader.Cert,
@@ -59,7 +59,9 @@ func (e *exam) filesToRead() []string {
 		others = append(others, program)
 	}
 	for _, name := range c.Backup.RepositoryNames() {
-		files = append(files, c.Backup.Repositories[name].EnvFile, c.Backup.Repositories[name].EncryptionKeyFile)
+		r := c.Backup.Repositories[name]
+		files = append(files, r.EnvFile, r.EncryptionKeyFile)
+		others = append(others, localPath(r.URL, "file"))
 	}
 	// A nonexistent path is reported elsewhere. It may be a secret pasted by mistake, so it is omitted.
 	files = slices.DeleteFunc(files, func(file string) bool { return redact.CheckPath(file) != nil })

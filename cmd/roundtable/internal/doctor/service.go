@@ -54,6 +54,9 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)
 	writes := append(e.dirsToWrite(), jobWrites...)
+	if e.cfg.HasNode() {
+		writes = append(writes, e.cfg.Backup.Scratch)
+	}
 	for _, repository := range e.cfg.Backup.Writable() {
 		if dir := localPath(e.cfg.Backup.Repositories[repository].URL, "file"); dir != "" {
 			writes = append(writes, dir)
