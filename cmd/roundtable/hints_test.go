@@ -135,6 +135,7 @@ func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
 	n := clusterSelector{flag: "home", flagArgs: " --home /srv/a", root: rootCommand()}
 	for hint, want := range map[string]string{
 		"roundtable reload": "roundtable reload", "roundtable restart b": "roundtable restart b --home /srv/a",
+		"roundtable backup check": "roundtable backup check",
 	} {
 		if got := n.rewriteAlertText("b", hint); got != want {
 			t.Errorf("got %q, want %q", got, want)
