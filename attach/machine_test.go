@@ -156,7 +156,7 @@ func (m *machine) run(_ context.Context, program string, args ...string) (string
 	line := program + " " + strings.Join(args, " ")
 	for start, output := range m.answers {
 		if strings.HasPrefix(line, start) && output == "!" {
-			return "", errors.New("exit status 2")
+			return "", exitError(2)
 		} else if strings.HasPrefix(line, start) {
 			return output, nil
 		}

@@ -73,7 +73,7 @@ func (s *session) answer(line string) (output string, err error) {
 		case s.uninstalled && s.Unit:
 			output = "LoadState=not-found\n"
 		case s.uninstalled:
-			err = errors.New("exit status 127")
+			err = exitError(127)
 		default:
 			output = "LoadState=loaded\nExecStart={ argv[]=/usr/bin/nodeos " + s.OneStart + " }\n"
 		}

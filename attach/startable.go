@@ -116,9 +116,16 @@ func (s *System) checkAccount(ctx context.Context, database, name string) error 
 	if isNumber || name == "root" { // a number needs no account
 		return nil
 	}
-	if _, err := s.Run(ctx, "getent", database, name); err != nil {
+	_, err := s.Run(ctx, "getent", database, name)
+	if answeredNo(err) {
 		kind := strings.Replace(database, "passwd", "user", 1)
 		return &Problem{fmt.Sprintf("the %s %s was not found", kind, name), "create it again, with the ID that it had"}
 	}
-	return nil
+	return err
+}
+
+// answeredNo reports whether a lookup ran and exited with a failure, rather than not starting or being killed.
+func answeredNo(err error) bool {
+	var exit interface{ ExitCode() int }
+	return errors.As(err, &exit) && exit.ExitCode() > 0
 }

@@ -121,10 +121,11 @@ func (c *commandCheck) checkProgram(ctx context.Context, program string) error {
 	if !plainName.MatchString(program) {
 		return nil
 	}
-	if _, err := c.system.Run(ctx, "/bin/sh", "-c", "command -v "+program); err != nil { // also finds built-in commands
+	_, err := c.system.Run(ctx, "/bin/sh", "-c", "command -v "+program) // also finds built-in commands
+	if answeredNo(err) {
 		return &Problem{fmt.Sprintf("the command %s was not found", program), c.hint}
 	}
-	return nil
+	return err
 }
 
 // checkTarget checks the unit or container that a command such as `podman start NAME` starts.

@@ -25,6 +25,13 @@ func wantRefusal(t *testing.T, name string, err error, want string) {
 	}
 }
 
+// exitError is the error of a program that has exited with this code.
+type exitError int
+
+func (e exitError) Error() string { return fmt.Sprint("exit status ", int(e)) }
+
+func (e exitError) ExitCode() int { return int(e) }
+
 // startFiles returns a folder with a working script and some broken ones.
 func startFiles(t *testing.T) string {
 	dir := t.TempDir()
@@ -81,7 +88,7 @@ func TestAUnitIsCheckedBeforeItIsNeeded(t *testing.T) {
 			case "masked.service":
 				return "LoadState=masked\n", nil
 			case "gone":
-				return "", errors.New("exit status 2")
+				return "", exitError(2)
 			}
 			return "LoadState=loaded\n", nil
 		}}
@@ -99,7 +106,7 @@ func TestAStartCommandIsCheckedWithoutRunningIt(t *testing.T) {
 		case program == "podman":
 			return "", errors.New("Error: no such container bp")
 		case strings.HasSuffix(last, "gone"):
-			return "", errors.New("exit status 2")
+			return "", exitError(2)
 		case program != "getent" && !strings.HasPrefix(last, "command -v "):
 			t.Errorf("the check ran %s %q", program, args)
 		}
@@ -141,6 +148,16 @@ func TestAStartCommandIsCheckedWithoutRunningIt(t *testing.T) {
 	}
 	r := &Record{Dir: filepath.Join(dir, "gone"), Owner: Owner{Start: filepath.Join(dir, "start.sh")}}
 	wantRefusal(t, "without its folder", s.checkStartable(t.Context(), r), "gone does not exist")
+}
+
+func TestALookupThatCannotRunDoesNotMeanMissing(t *testing.T) {
+	s := &System{Run: func(context.Context, string, ...string) (string, error) { return "", exec.ErrNotFound }}
+	sudo := filepath.Join(t.TempDir(), "sudo")
+	must(t, os.WriteFile(sudo, []byte("#!/bin/sh\n"), 0o700))
+	for _, line := range []string{sudo + " -u bp /bin/true", "nodeos"} {
+		r := &Record{Owner: Owner{Start: line}, Manager: Manager{UID: os.Geteuid()}}
+		wantRefusal(t, line, s.checkStartable(t.Context(), r), "cannot tell")
+	}
 }
 
 // fakeEngine answers as docker does.
