@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -178,7 +179,14 @@ func Lock(dirs ...string) (release func(), err error) {
 			_ = f.Close()
 		}
 	}
-	for _, dir := range dirs {
+	for i, dir := range dirs {
+		if slices.ContainsFunc(dirs[:i], func(other string) bool { return fsutil.SameFile(other, dir) }) {
+			release()
+			return nil, &Problem{
+				"the home and the node's data are the same folder: " + dir,
+				"give the manager a folder of its own with --home",
+			}
+		}
 		f, err := fsutil.OpenLockFile(dir, os.O_RDONLY, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
