@@ -180,7 +180,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	switch {
 	case err != nil && !noAPI(err):
 		return s, err
-	case paused && !c.resumed && (c.r.Resumed || startsPaused(n.Settings)):
+	case paused && c.needsResume(n):
 		s.signed = 0
 		s.notReadyReason = "it has just been resumed"
 		return s, c.resume(ctx)
@@ -251,7 +251,7 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 		return missingBlock, nil
 	}
 	c.logRead = c.Now()
-	if c.r.Resumed && !c.resumed {
+	if c.needsResume(n) {
 		return missingBlock, c.resume(ctx)
 	}
 	log := readLog(ctx, c.System, n)
@@ -264,6 +264,11 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 	}
 	c.Say("the old node produces: its log shows a new block")
 	return "", nil
+}
+
+// needsResume reports whether the node starts paused and has not been resumed yet.
+func (c *oldNodeStart) needsResume(n *running.Node) bool {
+	return !c.resumed && (c.r.Resumed || startsPaused(n.Settings))
 }
 
 func (c *oldNodeStart) resume(ctx context.Context) error {
