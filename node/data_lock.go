@@ -67,6 +67,10 @@ func AcquireLock(dir string) (*Lock, error) {
 	content, _ := l.read() // only to identify the lock holder in the error
 	if err := file.TryLock(fsutil.Exclusive); err != nil {
 		_ = file.Close()
+		if errors.Is(err, fsutil.ErrLocked) && content.Manager.PID <= 0 { // its holder is writing the file
+			return nil, fmt.Errorf("node: %w: %s is held by another manager; stop that one first, "+
+				"or give this one its own node.data_dir", ErrLocked, path)
+		}
 		if errors.Is(err, fsutil.ErrLocked) {
 			return nil, fmt.Errorf("node: %w: %s is held by pid %d since %s; stop that manager first (`kill %d`), or give this one its own node.data_dir",
 				ErrLocked, path, content.Manager.PID, content.Since.Format(time.RFC3339), content.Manager.PID)

@@ -2,14 +2,30 @@ package node
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
+
+// The file is empty while its holder rewrites it, and `kill 0` would signal the operator's own process group.
+func TestALockOfAnUnknownHolderNamesNoPID(t *testing.T) {
+	dir := t.TempDir()
+	lock := must[*Lock](t)(AcquireLock(dir))
+	defer func() { _ = lock.Release() }()
+	if err := os.Truncate(filepath.Join(dir, LockName), 0); err != nil {
+		t.Fatal(err)
+	}
+	_, err := AcquireLock(dir)
+	if !errors.Is(err, ErrLocked) || strings.Contains(err.Error(), "kill") {
+		t.Errorf("got %v, want ErrLocked without a kill command", err)
+	}
+}
 
 func TestACopiedLockFileHasNoOrphan(t *testing.T) {
 	original, clone := t.TempDir(), t.TempDir()
