@@ -21,6 +21,7 @@ import (
 
 	"roundtable/internal/antelope/blskey"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/proc"
 	"roundtable/manager/localnode"
 )
@@ -155,6 +156,11 @@ func (o *outsideNode) pid(name string) int {
 		return 0
 	}
 	if alive, err := proc.Default.Alive(pid); err == nil && !alive {
+		return 0
+	}
+	// The file outlives its process, and pids are reused. The scripts start their programs in the node's folder.
+	cwd := proc.Default.Path(pid, "cwd")
+	if _, err := os.Stat(cwd); err == nil && !fsutil.SameFile(cwd, o.dir) {
 		return 0
 	}
 	return pid
