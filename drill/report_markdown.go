@@ -45,8 +45,12 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 
 // findings returns the number of problems that WriteTable lists or, if there are none, the drill's result.
 func (r Report) findings() string {
-	if n := len(r.Failures) + len(r.Outside) + len(r.Broken()); n > 0 {
+	switch n := len(r.Failures) + len(r.Outside) + len(r.Broken()); n {
+	case 0:
+		return r.verdictText()
+	case 1:
+		return "1 finding"
+	default:
 		return fmt.Sprintf("%d findings", n)
 	}
-	return r.verdictText()
 }

@@ -163,3 +163,10 @@ func TestCut(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFindingIsSingular(t *testing.T) {
+	r := Report{Failures: []string{"no block"}}
+	if got, want := r.findings(), "1 finding"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
