@@ -116,7 +116,7 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 		return true
 	}
 	body := f.plain
-	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+	if acceptsGzip(r) {
 		body = f.gzipped
 		h.Set("Content-Encoding", "gzip")
 	}
@@ -127,6 +127,18 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 		_, _ = w.Write(body) // the browser may have disconnected
 	}
 	return true
+}
+
+// acceptsGzip reports whether a request lists gzip, and does not refuse it with q=0.
+func acceptsGzip(r *http.Request) bool {
+	for entry := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
+		coding, weight, _ := strings.Cut(strings.ReplaceAll(entry, " ", ""), ";q=")
+		if strings.Contains(coding, "gzip") {
+			q, err := strconv.ParseFloat(weight, 64)
+			return err != nil || q > 0
+		}
+	}
+	return false
 }
 
 // Wanted reports whether a request wants the page, meaning that it comes from a browser rather than an API client.

@@ -36,6 +36,17 @@ func text(t *testing.T, r io.Reader) string {
 	return string(b)
 }
 
+func TestOnlyAClientThatAcceptsGzipGetsIt(t *testing.T) {
+	for accepted, want := range map[string]string{
+		"gzip;q=0.5": "gzip", "br, gzip": "gzip", "gzip;q=0": "", "identity, gzip; q=0.0": "", "br": "",
+	} {
+		response := get(t, "", map[string]string{"Accept-Encoding": accepted})
+		if got := response.Header.Get("Content-Encoding"); got != want {
+			t.Errorf("%s: got the encoding %q, want %q", accepted, got, want)
+		}
+	}
+}
+
 func TestServe(t *testing.T) {
 	plain := get(t, "", nil)
 	want := text(t, plain.Body)
