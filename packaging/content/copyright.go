@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -63,11 +64,12 @@ func writeLinked(root string, w io.Writer, intro string, edit func(string) strin
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(w, intro)
+	out := bufio.NewWriter(w)
+	fmt.Fprint(out, intro)
 	for _, l := range licenses {
-		fmt.Fprintf(w, "\n%s\n\n%s\n\n%s\n", strings.Repeat("-", 78), strings.Join(l.modules, "\n"), l.text)
+		fmt.Fprintf(out, "\n%s\n\n%s\n\n%s\n", strings.Repeat("-", 78), strings.Join(l.modules, "\n"), l.text)
 	}
-	return nil
+	return out.Flush()
 }
 
 func debianLicenseNote(file string) string {

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"roundtable/test/files"
@@ -47,5 +49,17 @@ func TestImageHasTheLicences(t *testing.T) {
 	}
 	if strings.Contains(got, "/usr/share/common-licenses") {
 		t.Error("got a reference to Debian's licence files, want the full texts")
+	}
+}
+
+func TestLicencesThatCannotBeWrittenAreAnError(t *testing.T) {
+	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer full.Close()
+	err = writeLicenses("../..", full)
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v, want %v", err, syscall.ENOSPC)
 	}
 }
