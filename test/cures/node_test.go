@@ -111,7 +111,7 @@ func aHostWithoutTheVersion(c *cluster) {
 	c.runOn(c.last, "roundtable upgrade $(ls versions | tail -1) --members m2 --yes --wait")
 	a := c.alert("versions_differ", "on m1, first")
 	folder := a.says(`the home has (versions/[^,]+)`)
-	c.expect("! "+a.command("upgrade")+" 2>&1", `(?s)m1.*/`+folder+` with a run.toml`)
+	c.expect("! "+a.command("upgrade")+" 2>&1", `(?s)m1.*the home's `+folder+` with a run.toml`)
 	c.runOn(c.first, "mv download "+folder)
 	a.follow("upgrade").ends()
 }
