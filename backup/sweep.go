@@ -21,6 +21,9 @@ const defaultGrace = 30 * 24 * time.Hour
 // clockTimeout limits the write that asks for the store's time. Some stores report a full quota as a temporary error.
 const clockTimeout = time.Minute
 
+// testObjectAge is the age at which no test of the store can still be using its object.
+const testObjectAge = time.Hour
+
 type sweep struct {
 	r        *Repository
 	keep     map[string]bool
@@ -94,6 +97,7 @@ func (s *sweep) run(ctx context.Context) error {
 	if err := s.readStoreTime(ctx); err != nil {
 		return err
 	}
+	s.dropTestObjects(ctx)
 	// List the packs before the manifests, so that every manifest that refers to a listed pack is seen.
 	if err := s.list(ctx); err != nil {
 		return err
@@ -156,6 +160,22 @@ func (s *sweep) readStoreTime(ctx context.Context) error {
 		return errors.New("the store does not list an object that was just written")
 	}
 	return nil
+}
+
+// dropTestObjects deletes what interrupted tests of the store have left. On error they stay for the next sweep.
+func (s *sweep) dropTestObjects(ctx context.Context) {
+	var names []string
+	for o, err := range s.r.store.List(ctx, CheckAt) {
+		if err != nil {
+			return
+		}
+		if s.now.Sub(o.Modified) > testObjectAge { // never true if the store's time is unknown
+			names = append(names, o.Name)
+		}
+	}
+	for _, name := range names {
+		_ = s.r.store.Delete(ctx, name)
+	}
 }
 
 func (s *sweep) list(ctx context.Context) error {

@@ -38,3 +38,17 @@ func TestAFullStoreIsSwept(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestASweepDeletesOnlyOldTestObjects(t *testing.T) {
+	s := &backuptest.Memory{}
+	r := open(t, s, backup.Options{Create: true})
+	s.SetNow(time.Now().Add(-2 * time.Hour))
+	s.Set(backup.CheckAt+"killed", []byte("a backup begins"))
+	s.SetNow(time.Time{})
+	s.Set(backup.CheckAt+"running", []byte("a backup begins"))
+	sweep(t, r, backup.Keep{})
+	want := []string{backup.CheckAt + "running", "format"}
+	if got := s.Names(); !slices.Equal(got, want) {
+		t.Errorf("got the objects %v, want %v", got, want)
+	}
+}
