@@ -12,6 +12,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/poll"
 )
 
 // TestProducersBehindRelays is the layout that the manual recommends. Only the producers dial, so a relay that has
@@ -47,7 +48,10 @@ func TestProducersBehindRelays(t *testing.T) {
 	r2.start()
 	await(t, r2.home, "healthcheck", "--role", "ready")
 	b.Eventually(patience, "an answer without a majority", func(ctx context.Context) error { return ask(ctx, proxy) })
-	if status := run(t, r2.home, "status"); !strings.Contains(status, "serving   r2") || strings.Contains(status, "sign") {
+	status := poll.Value(t, patience, "the end of the search for a leader",
+		func() string { return run(t, r2.home, "status") },
+		func(status string) bool { return !strings.Contains(status, "catching up") })
+	if !strings.Contains(status, "serving   r2") || strings.Contains(status, "sign") {
 		t.Errorf("got this status, want one that names r2 and says nothing of signing:\n%s", status)
 	}
 }
