@@ -63,7 +63,8 @@ func TestKeysStayHiddenInAJobsFolderAmongTheSystemFiles(t *testing.T) {
 	must(t, os.MkdirAll(filepath.Dir(key), 0o700))
 	must(t, os.WriteFile(key, []byte(testKey), 0o600))
 
-	rules, err := g.rules(plan{Program: "/bin/true", Args: []string{"true"}, Dir: t.TempDir()}, spec.Command{}, t.TempDir())
+	p := plan{Program: "/bin/true", Args: []string{"true"}, Dir: t.TempDir()}
+	rules, err := g.rules(p, spec.Command{}, t.TempDir())
 	must(t, err)
 	for path := key; path != "/"; path = filepath.Dir(path) {
 		if slices.Contains(rules, rule{path, accessRead}) {
