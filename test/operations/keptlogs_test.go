@@ -97,7 +97,7 @@ func TestAPowerLossKeepsTheLogs(t *testing.T) {
 	} {
 		path := box.DataPath(keeper, name)
 		content := []byte(files.Read(t, path))
-		clear(content[len(content)-zeros:])
+		clear(content[max(len(content)-zeros, 0):]) // a split log may have just begun a new file
 		files.Write(t, path, content)
 	}
 	box.Must(t, b.StartMember(keeper))
