@@ -70,7 +70,7 @@ var _ = register(
 	},
 	mutant{
 		name: "detach: a paused producer stays paused", guard: goalSeen, file: "attach/startold.go",
-		edits: []string{"case paused && !c.resumed &&", "case false &&"},
+		edits: []string{"case paused && c.needsResume(", "case false && paused && c.needsResume("},
 		pkg:   "attach", by: []string{"TestAttachThenDetach", "TestRecordOfTheFirstRelease"},
 		world: "a producer that was resumed by hand cannot be detached",
 	},
