@@ -98,7 +98,12 @@ var fullTier = []suite{
 		}},
 	}},
 	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
-		tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
+		tests: []selection{
+			// These also run a reader and jobs, and allow no missed slot.
+			{packages: "test", names: "RollsFromEntryVersion11 RollsFromTheNewestRelease RollsToEntryVersion(8|9|10|11)",
+				clusters: 2},
+			{packages: "test test/operations test/relays", names: "Rolls.*"},
+		}}}},
 	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, setups: true, tests: []selection{
 		// The simulated line and the flood of requests each keep a core busy.
 		{packages: "test/backup test", names: "BackupOnASharedLine BadRequests", clusters: clustersAtOnce},
