@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/backup/internal/testobject"
 	"roundtable/internal/lib/hint"
 )
 
@@ -20,9 +21,6 @@ const defaultGrace = 30 * 24 * time.Hour
 
 // clockTimeout limits the write that asks for the store's time. Some stores report a full quota as a temporary error.
 const clockTimeout = time.Minute
-
-// testObjectAge is the age at which no test of the store can still be using its object.
-const testObjectAge = time.Hour
 
 type sweep struct {
 	r        *Repository
@@ -169,7 +167,7 @@ func (s *sweep) dropTestObjects(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		if s.now.Sub(o.Modified) > testObjectAge { // never true if the store's time is unknown
+		if s.now.Sub(o.Modified) > testobject.AbandonedAfter { // never true if the store's time is unknown
 			names = append(names, o.Name)
 		}
 	}

@@ -9,10 +9,8 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/backup/internal/testobject"
 )
-
-// leftoverAge is the age at which Check's test object counts as abandoned: no check takes that long.
-const leftoverAge = time.Hour
 
 // Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,
 // lists and deletes it. It retries only briefly. It also deletes objects that earlier checks left behind, for example
@@ -88,7 +86,7 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 			b.url, backup.CheckAt)
 	}
 	for _, o := range others {
-		if own.Modified.Sub(o.Modified) > leftoverAge {
+		if own.Modified.Sub(o.Modified) > testobject.AbandonedAfter {
 			leftovers = append(leftovers, o.Name)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
+	"roundtable/backup/internal/testobject"
 	"roundtable/test/poll"
 )
 
@@ -106,7 +107,8 @@ func TestFolderThatIsNotThere(t *testing.T) {
 func TestCheckTidiesUp(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, "file://"+dir, noRetries)
-	for name, age := range map[string]time.Duration{"check/old": 2 * leftoverAge, "check/young": 0, "packs/old": 2 * leftoverAge} {
+	const old = 2 * testobject.AbandonedAfter
+	for name, age := range map[string]time.Duration{"check/old": old, "check/young": 0, "packs/old": old} {
 		at := time.Now().Add(-age)
 		if err := errors.Join(b.Put(t.Context(), name, []byte("x")), os.Chtimes(filepath.Join(dir, name), at, at)); err != nil {
 			t.Fatal(err)
