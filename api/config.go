@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/redact"
 )
 
 func (s *Server) getConfig(*Request) (Response, error) { return Response{Body: s.configView()}, nil }
@@ -45,7 +46,7 @@ func (s *Server) rolloutView(state *fsm.State) *wire.Rollout {
 }
 
 // privateKeys matches the key in a signature-provider, and anything else in the format of a private key.
-var privateKeys = regexp.MustCompile(`KEY:[^\s#]+|PVT_[A-Za-z0-9_]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`)
+var privateKeys = regexp.MustCompile(`KEY:[^\s#]+|PVT_[A-Za-z0-9_]+|` + redact.WIF)
 
 func maskKeys(text string) string {
 	return privateKeys.ReplaceAllStringFunc(text, func(key string) string {

@@ -430,6 +430,12 @@ func TestOverlayIsValidatedAndMasked(t *testing.T) {
 	if c.Overlay != "signature-provider = PUB_BLS_x=KEY:***" {
 		t.Errorf("%q", c.Overlay)
 	}
+	quoted := `# first line\n5KabcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ`
+	w.apply(t, fsm.PatchCluster{Overlay: &quoted})
+	call(t, srv, http.MethodGet, "/cluster/config", "", &c)
+	if want := "# first line***"; c.Overlay != want {
+		t.Errorf("got overlay %q, want %q", c.Overlay, want)
+	}
 	call(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":""}`, &set)
 	if set.Config.Overlay != "" || set.Config.Pending || !set.Config.TakeOver {
 		t.Errorf("%+v", set)

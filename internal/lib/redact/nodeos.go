@@ -8,7 +8,7 @@ import (
 // nodeKeys matches data that must never be stored: the private part of a signature-provider, a PVT_ key, or a bare WIF
 // key (51 characters, or fewer on a truncated line), which may follow an escaped line break or tab.
 var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|` +
-	`(?:\b|\\[nrt])5[HJK][1-9A-HJ-NP-Za-km-z]{20,}`)
+	`(?:\b|` + escapedSpace + `)` + wifStart + `{20,}`)
 
 // optionsLine begins the line that lists nodeos' startup options. nodeos masks private keys there, but not other
 // secrets from node.args.

@@ -24,6 +24,17 @@ const (
 	MinSecret = 6
 )
 
+// The patterns of a private key in the old format (WIF), which has no prefix to look for.
+const (
+	// WIF matches a whole key. In quoted text, a key on a new line follows no word boundary, so the match includes an
+	// escaped line break or tab before the key.
+	WIF = `(?:\b|` + escapedSpace + `)` + wifKey
+
+	escapedSpace = `\\[nrt]`
+	wifStart     = `5[HJK][1-9A-HJ-NP-Za-km-z]`
+	wifKey       = wifStart + `{49}\b`
+)
+
 // Patterns for secrets whose values a member cannot know. Capture groups are preserved.
 var (
 	credentials = regexp.MustCompile(strings.Join([]string{
@@ -33,9 +44,9 @@ var (
 		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
 		`(unrecognised option '[^='\s]*=)[^']*`,
-		`(\\[nrt])5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`, // in quoted text, no word boundary precedes a key on a new line
-		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`,            // a wallet's password
-		`PVT_[A-Z0-9]+_[\w+/=-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
+		`(` + escapedSpace + `)` + wifKey,
+		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`, // a wallet's password
+		`PVT_[A-Z0-9]+_[\w+/=-]{20,}|\b` + wifKey,
 	}, "|"))
 	login = regexp.MustCompile(`://[^/\s"]+@`)
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
@@ -78,7 +89,7 @@ var wholeKey = regexp.MustCompile(strings.Join([]string{
 	`-----BEGIN [A-Z ]*PRIVATE KEY-----`,
 	`\bPW5[1-9A-HJ-NP-Za-km-z]{50}\b`,
 	`PVT_[A-Z0-9]{2,3}_[\w+/=-]{40,}`,
-	`(?:\b|\\[nrt])5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
+	WIF,
 }, "|"))
 
 // HasKey reports whether text contains a private key or a token. It is for data, which Keys would damage.

@@ -13,6 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
@@ -26,7 +27,7 @@ type document struct {
 }
 
 var (
-	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b|PRIVATE KEY-----`)
+	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|PRIVATE KEY-----|` + redact.WIF)
 	// longWord also matches a key that was mangled by copy and paste.
 	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
 	// excerptPattern matches the excerpts of the file in the TOML library's errors.
