@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/usertext"
@@ -39,7 +40,7 @@ func InHome(home string) Files {
 }
 
 // nextKey returns where a new key is kept until its certificate is installed.
-func (f Files) nextKey() string { return f.Key + ".next" }
+func (f Files) nextKey() string { return tlskey.Next(f.Key) }
 
 // GossipKeySize is the key size that selects AES-256 in memberlist.
 const GossipKeySize = 32

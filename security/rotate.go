@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/usertext"
 )
@@ -19,8 +20,8 @@ import (
 // trust a new CA, and renewals spread that trust. UseCA starts signing with the new CA. ForgetCAs removes the old CA,
 // member by member, once every certificate is from the new one. A running manager picks up the changed files.
 
-func (f Files) nextCAKey() string     { return f.CAKey + ".next" }
-func (f Files) previousCAKey() string { return f.CAKey + ".last" }
+func (f Files) nextCAKey() string     { return tlskey.Next(f.CAKey) }
+func (f Files) previousCAKey() string { return tlskey.LastCA(f.CAKey) }
 
 // successors returns the CAs of a bundle that are newer than the issuer of a certificate. A CA is its own issuer. Of
 // two CAs from the same second, the later one in the bundle is the newer.

@@ -4,10 +4,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"path/filepath"
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/usertext"
 )
 
@@ -51,8 +51,7 @@ func (k *CertManager) predatesAdmission(c *x509.Certificate, now time.Time) bool
 	return admitted <= now.UnixMilli() && Predates(c, admitted)
 }
 
-// previousPair returns where a member without the CA's key keeps the certificate and key that it last replaced.
-func (f Files) previousPair() string { return filepath.Join(filepath.Dir(f.Key), "previous.key") }
+func (f Files) previousPair() string { return tlskey.PreviousPair(f.Key) }
 
 // keepPrevious saves the pair that is about to be replaced, if it is valid. The issuer's clock and ours may both be
 // ahead, and the member then needs a valid certificate to ask for another.

@@ -21,6 +21,7 @@ import (
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/userpath"
@@ -175,7 +176,8 @@ func describeCAKeyLoss(o wire.Overview) []string {
 func keyFilesIn(home string) (found []string) {
 	patterns := []string{
 		"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem",
-		"replaced/keys.*", "replaced/" + finalizerkey.File + ".*", "replaced/tls.*/*.key",
+		tlskey.Next("tls/ca.key"), tlskey.LastCA("tls/ca.key"), tlskey.Next("tls/key.pem"),
+		"replaced/keys.*", "replaced/" + finalizerkey.File + ".*", "replaced/tls.*/*.key", "replaced/tls.*/key.pem",
 	}
 	for _, pattern := range patterns {
 		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -15,6 +14,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/config"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
@@ -108,18 +108,19 @@ type hostKeys struct {
 func readHostKeys(c *config.Config) hostKeys {
 	keys := hostKeys{descriptions: map[string]string{}}
 	signer := cmp.Or(c.Signer.KeyFile, filepath.Join(c.Manager.Home, "keys"))
-	paths := []string{signer}
-	retained, _ := fs.Glob(os.DirFS(c.Manager.Home), "keys.retained-*") // the pattern is valid
-	for _, name := range retained {
-		paths = append(paths, filepath.Join(c.Manager.Home, name))
-	}
-	for _, path := range paths {
+	retained := fsutil.Glob(c.Manager.Home, "keys.retained-*")
+	for _, path := range append(retained, signer) {
 		text, _ := textfile.Read(path) // not every member has keys
 		keys.signing = append(keys.signing, publicKeysOf(text)...)
 	}
 	for path, description := range map[string]string{
-		c.TLS.CAKey: "the CA key", c.TLS.Key: "this member's TLS key", c.TLS.GossipKey: "the gossip key",
-		c.TLS.CAKey + ".next": "the next CA key", c.TLS.CAKey + ".last": "the previous CA key", // see package security
+		c.TLS.GossipKey:                "the gossip key",
+		c.TLS.CAKey:                    "the CA key",
+		tlskey.Next(c.TLS.CAKey):       "the next CA key",
+		tlskey.LastCA(c.TLS.CAKey):     "the previous CA key",
+		c.TLS.Key:                      "this member's TLS key",
+		tlskey.Next(c.TLS.Key):         "this member's next TLS key",
+		tlskey.PreviousPair(c.TLS.Key): "this member's previous TLS key",
 	} {
 		if text, _ := textfile.Read(path); withoutSpace(text) != "" {
 			keys.descriptions[withoutSpace(text)] = description

@@ -218,13 +218,18 @@ func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 	source := newFullHome(t, "")
 	source.put("ca.key", rand.Text())
 	source.put("ca.key.last", rand.Text())
+	source.put("key.pem.next", rand.Text())
+	source.put("previous.key", rand.Text())
 	c := source.config()
 	c.TLS.CAKey = source.path("ca.key")
+	c.TLS.Key = source.path("key.pem")
 	for want, content := range map[string]string{
 		"a block-signing key": "KEY=" + source.read("keys"),
 		"BLS key":             "PVT_BLS_" + rand.Text(),
 		"the CA key":          source.read("ca.key"),
 		"previous CA key":     source.read("ca.key.last"),
+		"next TLS key":        source.read("key.pem.next"),
+		"previous TLS key":    source.read("previous.key"),
 	} {
 		source.put("jobs.d/notes", content)
 		if _, err := Export(c); !strings.Contains(fmt.Sprint(err), want) {
