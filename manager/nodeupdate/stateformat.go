@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -125,9 +123,8 @@ func (u *Updater) trialFolder() (string, error) {
 	c := u.Config()
 	scratch := cmp.Or(c.Backup.Scratch, c.Manager.Home)
 	prefix := fmt.Sprintf("roundtable-format-%d-%s@", os.Getuid(), c.Manager.ID)
-	stale, _ := fs.Glob(os.DirFS(scratch), prefix+"*") // if the pattern is invalid, they are left in place
-	for _, name := range stale {
-		u.dropTrial(filepath.Join(scratch, name))
+	for _, stale := range fsutil.Glob(scratch, prefix+"*") {
+		u.dropTrial(stale)
 	}
 	if err := os.MkdirAll(scratch, 0o755); err != nil {
 		return "", err

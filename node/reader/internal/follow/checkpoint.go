@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node/reader/internal/deepmind"
 )
 
@@ -212,9 +213,8 @@ func (f Folder) punchHole(at position) error {
 // removeTemporary deletes the unfinished files of a process that was killed in durable.Write.
 func (f Folder) removeTemporary() {
 	for _, name := range []string{checkpointName, stateName, failureName} {
-		matches, _ := fs.Glob(os.DirFS(string(f)), "."+name+".*") // the pattern is valid
-		for _, match := range matches {
-			_ = os.Remove(f.path(match)) // a leftover only wastes space
+		for _, path := range fsutil.Glob(string(f), "."+name+".*") {
+			_ = os.Remove(path) // a leftover only wastes space
 		}
 	}
 }
