@@ -14,10 +14,10 @@ import (
 // that our address replaces one endpoint: see endpointToReplace. The endpoint keeps its suffix (`0.0.0.0:9876:600KB/s`)
 // unless ours has one. If no endpoint qualifies, ours is appended. If ours is empty, nothing changes.
 func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
-	if n := max(1, len(sortedUnique(endpoints))); len(addresses) > n {
+	endpoints = withoutRepeats(endpoints) // a copy of the replaced one would compete with ours for the port
+	if n := max(1, len(endpoints)); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
 	}
-	endpoints = withoutRepeats(endpoints) // a copy of the replaced one would compete with ours for the port
 	all = slices.Clone(endpoints)
 	if ours == "" {
 		return all, addresses, "", nil
