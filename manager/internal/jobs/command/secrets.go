@@ -40,16 +40,18 @@ func secretsInArguments(c spec.Command) (values []string) {
 		for i, arg := range args {
 			name, value, _ := strings.Cut(arg, "=")
 			values = slices.Concat(values, secrets.InURL(arg, false), secrets.InURL(value, false))
-			if secrets.IsSecretName(name) {
+			if isSecretOption(name) {
 				values = append(values, secretsInValue(value)...)
 			}
-			if i > 0 && strings.HasPrefix(args[i-1], "-") && secrets.IsSecretName(args[i-1]) {
+			if i > 0 && strings.HasPrefix(args[i-1], "-") && isSecretOption(args[i-1]) {
 				values = append(values, secretsInValue(arg)...)
 			}
 		}
 	}
 	return values
 }
+
+func isSecretOption(name string) bool { return secrets.IsSecretName(name) || secrets.HoldsSecret(name) }
 
 // partsOf returns value and the possible secrets within it. Placeholders refer to them by position, so the result for
 // a value must never change.

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/spec"
 	"roundtable/test/files"
 )
 
@@ -48,6 +50,14 @@ func TestSecretsInArgumentsAndFiles(t *testing.T) {
 		file, "--password", planted+"a", "--api-key="+planted+"b")
 	if expect(t, got, fsm.EndError, "--password ***"); strings.Contains(got.Text, planted) {
 		t.Errorf("got %q", got.Text)
+	}
+}
+
+func TestAnOptionNamesASecretAsAVariableDoes(t *testing.T) {
+	for _, run := range [][]string{{"sign", "--passphrase", planted}, {"sign", "--wallet-pw=" + planted}} {
+		if got := Secrets(spec.Command{Run: run}); !slices.Contains(got, planted) {
+			t.Errorf("%q: got the secrets %q, want %s among them", run, got, planted)
+		}
 	}
 }
 
