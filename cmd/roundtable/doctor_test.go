@@ -205,6 +205,10 @@ func TestDoctorOnAGoodHost(t *testing.T) {
 	for name, vary := range map[string]func(*patient){
 		"as init made it": func(*patient) {},
 		"with a service":  func(p *patient) { p.service("ProtectSystem=strict\nProtectHome=no\nReadWritePaths=" + p.home) },
+		"with scratch in a private /var/tmp": func(p *patient) {
+			p.add("[backup]\nscratch = \"/var/tmp/rt-test\"")
+			p.service("ProtectSystem=strict\nPrivateTmp=yes\nBindPaths=" + p.home)
+		},
 		"with unusual files": func(p *patient) {
 			p.edit("peers = []", `peers = ["a.invalid:9876:blk"]`)
 			p.write("config.toml", "\ufeff"+p.config())

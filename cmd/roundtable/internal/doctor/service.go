@@ -54,7 +54,7 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)
 	writes := append(e.dirsToWrite(), jobWrites...)
-	if e.cfg.HasNode() {
+	if e.cfg.HasNode() && !inPrivateTmp(unit, e.cfg.Backup.Scratch) { // only the service uses its scratch files
 		writes = append(writes, e.cfg.Backup.Scratch)
 	}
 	for _, repository := range e.cfg.Backup.Writable() {
@@ -75,6 +75,11 @@ func (e *exam) checkService(ctx context.Context) {
 	if len(e.checks) == before {
 		l.ok("the sandbox of %s allows the paths in config.toml and in the job files", name.Unit())
 	}
+}
+
+// inPrivateTmp reports whether a path is in a temporary folder of which the service has its own writable copy.
+func inPrivateTmp(unit attach.Unit, path string) bool {
+	return unit["PrivateTmp"] == "yes" && (within(path, "/tmp") || within(path, "/var/tmp"))
 }
 
 // checkDropIns reports drop-ins newer than the running service, such as those from `roundtable home allow`.
