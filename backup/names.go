@@ -5,6 +5,8 @@ import (
 	"path"
 	"strconv"
 	"strings"
+
+	"roundtable/backup/internal/testobject"
 )
 
 // Names and prefixes of objects. packs/ and tables/ have a subfolder for each backup, named after its ID.
@@ -20,7 +22,7 @@ const (
 
 	// CheckAt is the prefix that store.Check writes under. Objects left there because the store forbids deletion are
 	// not part of a repository.
-	CheckAt = "check/"
+	CheckAt = testobject.Prefix
 )
 
 func numberedName(prefix, id string, number uint32) string {

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"roundtable/backup/internal/testobject"
 	"roundtable/internal/lib/hint"
 )
 
@@ -142,7 +142,7 @@ func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	if err := r.checkRecipients(); err != nil {
 		return err
 	}
-	name := CheckAt + rand.Text()
+	name := testobject.NewName()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {
 		return fmt.Errorf("write to the repository: %w", err)
 	}

@@ -167,7 +167,8 @@ func (s *sweep) dropTestObjects(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		if s.now.Sub(o.Modified) > testobject.AbandonedAfter { // never true if the store's time is unknown
+		old := s.now.Sub(o.Modified) > testobject.AbandonedAfter // never true if the store's time is unknown
+		if old && testobject.Is(o.Name) {
 			names = append(names, o.Name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
+	"roundtable/backup/internal/testobject"
 )
 
 func TestAFullStoreIsSwept(t *testing.T) {
@@ -43,11 +44,13 @@ func TestASweepDeletesOnlyOldTestObjects(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	s.SetNow(time.Now().Add(-2 * time.Hour))
-	s.Set(backup.CheckAt+"killed", []byte("a backup begins"))
+	s.Set(testobject.NewName(), []byte("a backup begins"))
+	s.Set("check/format", []byte("of another repository"))
 	s.SetNow(time.Time{})
-	s.Set(backup.CheckAt+"running", []byte("a backup begins"))
+	running := testobject.NewName()
+	s.Set(running, []byte("a backup begins"))
 	sweep(t, r, backup.Keep{})
-	want := []string{backup.CheckAt + "running", "format"}
+	want := []string{running, "check/format", "format"}
 	if got := s.Names(); !slices.Equal(got, want) {
 		t.Errorf("got the objects %v, want %v", got, want)
 	}

@@ -17,7 +17,7 @@ import (
 // because they lacked delete permission.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.withShortRetries()
-	name := backup.CheckAt + rand.Text()
+	name := testobject.NewName()
 	body := []byte("roundtable was here: " + rand.Text())
 	if err := quick.Put(ctx, name, body); err != nil {
 		return err
@@ -86,7 +86,8 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 			b.url, backup.CheckAt)
 	}
 	for _, o := range others {
-		if own.Modified.Sub(o.Modified) > testobject.AbandonedAfter {
+		old := own.Modified.Sub(o.Modified) > testobject.AbandonedAfter
+		if old && testobject.Is(o.Name) {
 			leftovers = append(leftovers, o.Name)
 		}
 	}

@@ -108,7 +108,9 @@ func TestCheckTidiesUp(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, "file://"+dir, noRetries)
 	const old = 2 * testobject.AbandonedAfter
-	for name, age := range map[string]time.Duration{"check/old": old, "check/young": 0, "packs/old": old} {
+	young := testobject.NewName()
+	ages := map[string]time.Duration{testobject.NewName(): old, young: 0, "check/notes": old, "packs/old": old}
+	for name, age := range ages {
 		at := time.Now().Add(-age)
 		if err := errors.Join(b.Put(t.Context(), name, []byte("x")), os.Chtimes(filepath.Join(dir, name), at, at)); err != nil {
 			t.Fatal(err)
@@ -124,7 +126,7 @@ func TestCheckTidiesUp(t *testing.T) {
 		}
 		left = append(left, o.Name)
 	}
-	if slices.Sort(left); !slices.Equal(left, []string{"check/young", "packs/old"}) {
+	if slices.Sort(left); !slices.Equal(left, []string{young, "check/notes", "packs/old"}) {
 		t.Errorf("left: %q", left)
 	}
 }
