@@ -44,7 +44,9 @@ const (
 )
 
 // startPath matches the routes that start an operation, except a handoff, which may be urgent.
-var startPath = regexp.MustCompile(`^/cluster/(restart|upgrade|rollout|backup|backups/.+|plans/.+/run)$`)
+var startPath = regexp.MustCompile(
+	`^/cluster/(restart|upgrade|rollout|backup|backups/.+|members/.+/restore|plans/.+/run)$|` +
+		`^/v1/(backup|snapshot|restore|snapshot_restore)$`)
 
 // Option adjusts one call.
 type Option func(*request)

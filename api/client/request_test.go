@@ -190,9 +190,12 @@ func TestSlowRoutesAreNotHedgedEarly(t *testing.T) {
 func TestRefusedOperationHasAKnownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refuse := delayed(1300*time.Millisecond, reject(409, "refused"))
-		for _, route := range []string{"restart", "upgrade", "rollout", "backup", "backups/scan", "plans/p/run"} {
+		for _, route := range []string{
+			"/cluster/restart", "/cluster/upgrade", "/cluster/rollout", "/cluster/backup", "/cluster/backups/scan",
+			"/cluster/plans/p/run", "/cluster/members/m1/restore", "/v1/snapshot",
+		} {
 			c, n := connect(t, Config{}, refuse, refuse)
-			resp, err := c.Do(t.Context(), "POST", "/cluster/"+route, nil)
+			resp, err := c.Do(t.Context(), "POST", route, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
