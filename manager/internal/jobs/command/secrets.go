@@ -40,10 +40,10 @@ func secretsInArguments(c spec.Command) (values []string) {
 		for i, arg := range args {
 			name, value, _ := strings.Cut(arg, "=")
 			values = slices.Concat(values, secrets.InURL(arg, false), secrets.InURL(value, false))
-			if isSecretOption(name) {
+			if isSecretOption(name, value) {
 				values = append(values, secretsInValue(value)...)
 			}
-			if i > 0 && strings.HasPrefix(args[i-1], "-") && isSecretOption(args[i-1]) {
+			if i > 0 && strings.HasPrefix(args[i-1], "-") && isSecretOption(args[i-1], arg) {
 				values = append(values, secretsInValue(arg)...)
 			}
 		}
@@ -51,7 +51,16 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-func isSecretOption(name string) bool { return secrets.IsSecretName(name) || secrets.HoldsSecret(name) }
+// authorizationPattern matches an account, with or without its permission.
+var authorizationPattern = regexp.MustCompile(`^[a-z1-5.]{1,12}(@[a-z1-5.]{1,12})?$`)
+
+// isSecretOption reports whether an option's value is a secret. On these chains, --auth often names who signs.
+func isSecretOption(name, value string) bool {
+	if strings.HasSuffix(name, "auth") && authorizationPattern.MatchString(value) {
+		return false
+	}
+	return secrets.IsSecretName(name) || secrets.HoldsSecret(name)
+}
 
 // partsOf returns value and the possible secrets within it. Placeholders refer to them by position, so the result for
 // a value must never change.

@@ -61,6 +61,14 @@ func TestAnOptionNamesASecretAsAVariableDoes(t *testing.T) {
 	}
 }
 
+func TestAnAuthorizationIsNoSecret(t *testing.T) {
+	for _, run := range [][]string{{"claim", "--auth", "myproducer11@claim"}, {"claim", "--auth=myproducer11"}} {
+		if got := Secrets(spec.Command{Run: run}); len(got) > 0 {
+			t.Errorf("%q: got the secrets %q, want none", run, got)
+		}
+	}
+}
+
 func TestSecretsAreLearnedFromAnyKindOfFile(t *testing.T) {
 	const password = "Tr0ub4dor3"
 	for name, text := range map[string]string{
