@@ -25,6 +25,9 @@ func (a *attempt) prepareFolder() error {
 		return nil
 	}
 	free, err := fsutil.Available(a.dir)
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so only a write can tell
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("cannot determine the free space in %s: %w", a.dir, err)
 	}
