@@ -60,6 +60,7 @@ type Reader struct {
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
 	FillError    string       `json:"fill_error,omitempty"` // error from the last attempt to fill a gap from other readers
 
+	ConflictCount int          `json:"conflict_count,omitempty"` // the number of such files; Conflicts lists only some
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
 	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // blocks whose bundles are not yet seen in the store
 
@@ -140,9 +141,10 @@ func (s ReaderSummary) Behind(head uint32) uint32 {
 
 // Summary returns the part of r that is gossiped.
 func (r Reader) Summary() ReaderSummary {
+	conflicts := max(r.ConflictCount, len(r.Conflicts)) // earlier releases send no count
 	s := ReaderSummary{
 		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,
-		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: len(r.Conflicts), Streams: r.Streams,
+		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: conflicts, Streams: r.Streams,
 		ListenFailed: r.ListenError != "", StartBlock: r.StartBlock, StopBlock: r.StopBlock, Advice: r.Advice,
 		FirstConflict: r.FirstConflict, Unchecked: len(r.Unchecked) > 0,
 	}

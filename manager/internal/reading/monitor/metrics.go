@@ -104,7 +104,7 @@ func collectStats(r wire.Reader, out metrics.Writer) {
 	out.Value(metricFiles, float64(r.Spool.Files))
 	out.Value(metricSpool, float64(r.Spool.Bytes))
 	out.Value(metricAge, r.Spool.AgeSeconds)
-	out.Value(metricConflicts, float64(len(r.Conflicts)))
+	out.Value(metricConflicts, float64(r.Summary().Conflicts))
 	out.Flag(metricListening, r.Listen != "")
 	out.Value(metricStreams, float64(r.Streams))
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
 )
 
 func TestAnAuditFindsAHoleInTheMiddle(t *testing.T) {
@@ -46,4 +47,13 @@ func TestDamageShowsUntilItIsRepaired(t *testing.T) {
 			equal(t, "conflicts after the repair", a.Status().Conflicts, nil)
 		})
 	}
+}
+
+func TestUnlistedConflictsAreCounted(t *testing.T) {
+	const files = maxListedConflicts + 5
+	a := open(t, newStore().config(t.TempDir()))
+	for i := range uint32(files) {
+		_ = a.recordConflict(bundleName(i*dbin.BundleSize), dbin.ErrFormat)
+	}
+	equal(t, "the number of conflicts", a.Status().ConflictCount, files)
 }

@@ -70,6 +70,7 @@ type Status struct {
 	Gaps          []Range  // missing blocks, in ascending order
 	Unchecked     []Range  // blocks whose bundles are assumed to be in the store, but not yet listed
 	Conflicts     []string // files in the store that are damaged or differ from ours, each with the reason
+	ConflictCount int      // the number of such files, which may be more than Conflicts lists
 	FirstConflict string   // the name of one of the conflicting files
 	StopFinal     bool     // the stop block is irreversible; there may still be gaps
 }

@@ -57,6 +57,7 @@ func (a *Archive) Status() Status {
 	for _, u := range a.pendingUploads() {
 		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
 	}
+	s.ConflictCount = len(s.Conflicts) + len(a.conflicts)
 	for i, name := range slices.Sorted(maps.Keys(a.conflicts)) {
 		if i == maxListedConflicts {
 			s.Conflicts = append(s.Conflicts, fmt.Sprintf("%d more files", len(a.conflicts)-i))

@@ -85,6 +85,7 @@ func (c *child) addArchive(s *wire.Reader) {
 	s.LastBundled = a.Bundled
 	s.LastUploaded = a.Uploaded
 	s.Conflicts = a.Conflicts
+	s.ConflictCount = a.ConflictCount
 	s.Counters.Uploads = a.Uploads
 	s.Counters.UploadFailures = a.UploadFailures
 	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
@@ -94,6 +95,7 @@ func (c *child) addArchive(s *wire.Reader) {
 	s.FirstConflict = a.FirstConflict
 	if errors.Is(a.StoreError, archive.ErrOtherChain) && len(s.Conflicts) == 0 {
 		s.Conflicts = []string{a.StoreError.Error()}
+		s.ConflictCount = 1
 		s.FirstConflict = storemark.Name
 	}
 	for _, r := range a.Unchecked {
