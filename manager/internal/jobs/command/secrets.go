@@ -43,7 +43,7 @@ func secretsInArguments(c spec.Command) (values []string) {
 			if isSecretOption(name, value) {
 				values = append(values, secretsInValue(value)...)
 			}
-			if i > 0 && strings.HasPrefix(args[i-1], "-") && isSecretOption(args[i-1], arg) {
+			if i > 0 && mayTakeNextArgument(args[i-1]) && isSecretOption(args[i-1], arg) {
 				values = append(values, secretsInValue(arg)...)
 			}
 		}
@@ -51,12 +51,18 @@ func secretsInArguments(c spec.Command) (values []string) {
 	return values
 }
 
-// authorizationPattern matches an account, with or without its permission.
-var authorizationPattern = regexp.MustCompile(`^[a-z1-5.]{1,12}(@[a-z1-5.]{1,12})?$`)
+// mayTakeNextArgument reports whether arg is an option that has no value yet, and is not a switch such as --no-auth.
+func mayTakeNextArgument(arg string) bool {
+	isSwitch := strings.HasPrefix(arg, "--no-") || strings.HasPrefix(arg, "--skip-")
+	return strings.HasPrefix(arg, "-") && !strings.Contains(arg, "=") && !isSwitch
+}
+
+// authorizationPattern matches a list of accounts, with or without their permissions.
+var authorizationPattern = regexp.MustCompile(`^([a-z1-5.]{1,12}(@[a-z1-5.]{1,12})?(,|$))+$`)
 
 // isSecretOption reports whether an option's value is a secret. On these chains, --auth often names who signs.
 func isSecretOption(name, value string) bool {
-	if strings.HasSuffix(name, "auth") && authorizationPattern.MatchString(value) {
+	if strings.TrimLeft(name, "-") == "auth" && authorizationPattern.MatchString(value) {
 		return false
 	}
 	return secrets.IsSecretName(name) || secrets.HoldsSecret(name)

@@ -61,8 +61,21 @@ func TestAnOptionNamesASecretAsAVariableDoes(t *testing.T) {
 	}
 }
 
+func TestAPasswordThatLooksLikeAnAccountIsASecret(t *testing.T) {
+	got := Secrets(spec.Command{Run: []string{"cache", "--redis-auth", "swordfish"}})
+	if !slices.Contains(got, "swordfish") {
+		t.Errorf("got the secrets %q, want swordfish among them", got)
+	}
+}
+
 func TestAnAuthorizationIsNoSecret(t *testing.T) {
-	for _, run := range [][]string{{"claim", "--auth", "myproducer11@claim"}, {"claim", "--auth=myproducer11"}} {
+	for _, run := range [][]string{
+		{"claim", "--auth", "myproducer11@claim"},
+		{"claim", "--auth=myproducer11"},
+		{"claim", "--auth", "alice@active,bob@active"},
+		{"claim", "--no-auth", "https://api.example.com"},
+		{"claim", "--contract=eosio.auth", "https://api.example.com"},
+	} {
 		if got := Secrets(spec.Command{Run: run}); len(got) > 0 {
 			t.Errorf("%q: got the secrets %q, want none", run, got)
 		}
