@@ -97,6 +97,7 @@ func parseAsWritten(file string, text []byte) (map[string]fields.Field, error) {
 var (
 	privateKeyPattern = regexp.MustCompile(`PVT_K1_\w+|5\w{50}\b`) // a key may follow a letter, as in \n
 	blsKeyPattern     = regexp.MustCompile(`PVT_BLS_[\w+/-]{20}`)
+	pemKeyPattern     = regexp.MustCompile(`(?s)PRIVATE KEY-----.+?-----END`)
 )
 
 // hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.
@@ -122,8 +123,12 @@ func readHostKeys(c *config.Config) hostKeys {
 		tlskey.Next(c.TLS.Key):         "this member's next TLS key",
 		tlskey.PreviousPair(c.TLS.Key): "this member's previous TLS key",
 	} {
-		if text, _ := textfile.Read(path); withoutSpace(text) != "" {
+		text, _ := textfile.Read(path)
+		if withoutSpace(text) != "" {
 			keys.descriptions[withoutSpace(text)] = description
+		}
+		for _, key := range pemKeyPattern.FindAll(text, -1) { // the file may also hold a certificate
+			keys.descriptions[withoutSpace(key)] = description
 		}
 	}
 	return keys

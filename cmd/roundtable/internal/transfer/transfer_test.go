@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -219,7 +220,9 @@ func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 	source.put("ca.key", rand.Text())
 	source.put("ca.key.last", rand.Text())
 	source.put("key.pem.next", rand.Text())
-	source.put("previous.key", rand.Text())
+	previousCert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(rand.Text())})
+	previousKey := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(rand.Text())})
+	source.put("previous.key", string(previousCert)+string(previousKey))
 	c := source.config()
 	c.TLS.CAKey = source.path("ca.key")
 	c.TLS.Key = source.path("key.pem")
@@ -229,7 +232,7 @@ func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 		"the CA key":          source.read("ca.key"),
 		"previous CA key":     source.read("ca.key.last"),
 		"next TLS key":        source.read("key.pem.next"),
-		"previous TLS key":    source.read("previous.key"),
+		"previous TLS key":    string(previousKey),
 	} {
 		source.put("jobs.d/notes", content)
 		if _, err := Export(c); !strings.Contains(fmt.Sprint(err), want) {
