@@ -175,9 +175,13 @@ func describeCAKeyLoss(o wire.Overview) []string {
 // producer key.
 func keyFilesIn(home string) (found []string) {
 	patterns := []string{
-		"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem",
-		tlskey.Next("tls/ca.key"), tlskey.LastCA("tls/ca.key"), tlskey.Next("tls/key.pem"),
-		"replaced/keys.*", "replaced/" + finalizerkey.File + ".*", "replaced/tls.*/*.key", "replaced/tls.*/key.pem",
+		"keys", "keys.retained-*", finalizerkey.File, "*.key", "replaced/keys.*", "replaced/" + finalizerkey.File + ".*",
+	}
+	tlsKeys := []string{"*.key", "key.pem", tlskey.Next("ca.key"), tlskey.LastCA("ca.key"), tlskey.Next("key.pem")}
+	for _, folder := range []string{"tls/", "replaced/tls.*/"} {
+		for _, name := range tlsKeys {
+			patterns = append(patterns, folder+name)
+		}
 	}
 	for _, pattern := range patterns {
 		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid

@@ -13,11 +13,12 @@ import (
 
 func TestDetachNamesOnlyTheKeysThatAreKept(t *testing.T) {
 	for want, files := range map[string]map[string]string{
-		"":                       {"config.toml": "text", "keys": "", "tls/ca.pem": "text"},
-		"tls/ca.key tls/key.pem": {"tls/ca.key": "text", "tls/key.pem": "text", "tls/cert.pem": "text"},
-		"tls/ca.key.last":        {"tls/ca.key.last": "text"},
-		"replaced/tls.1/key.pem": {"replaced/tls.1/key.pem": "text", "replaced/tls.1/cert.pem": "text"},
-		"keys finalizer-key.ini": {"keys": "text", "finalizer-key.ini": "text"},
+		"":                           {"config.toml": "text", "keys": "", "tls/ca.pem": "text"},
+		"tls/ca.key tls/key.pem":     {"tls/ca.key": "text", "tls/key.pem": "text", "tls/cert.pem": "text"},
+		"tls/ca.key.last":            {"tls/ca.key.last": "text"},
+		"replaced/tls.1/key.pem":     {"replaced/tls.1/key.pem": "text", "replaced/tls.1/cert.pem": "text"},
+		"replaced/tls.1/ca.key.next": {"replaced/tls.1/ca.key.next": "text"},
+		"keys finalizer-key.ini":     {"keys": "text", "finalizer-key.ini": "text"},
 	} {
 		home := filepath.Join(t.TempDir(), "home[1]")
 		for name, text := range files {
