@@ -46,7 +46,7 @@ const (
 // startPath matches the routes that start an operation, except a handoff, which may be urgent.
 var startPath = regexp.MustCompile(
 	`^/cluster/(restart|upgrade|rollout|backup|backups/.+|members/.+/restore|plans/.+/run)$|` +
-		`^/v1/(backup|snapshot|restore|snapshot_restore)$`)
+		`^/v1/(nodeos/|manageos/)?(backup|snapshot|restore|snapshot_restore|reload|safely_reload|resume)$`)
 
 // Option adjusts one call.
 type Option func(*request)

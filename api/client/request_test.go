@@ -192,7 +192,7 @@ func TestRefusedOperationHasAKnownOutcome(t *testing.T) {
 		refuse := delayed(1300*time.Millisecond, reject(409, "refused"))
 		for _, route := range []string{
 			"/cluster/restart", "/cluster/upgrade", "/cluster/rollout", "/cluster/backup", "/cluster/backups/scan",
-			"/cluster/plans/p/run", "/cluster/members/m1/restore", "/v1/snapshot",
+			"/cluster/plans/p/run", "/cluster/members/m1/restore", "/v1/snapshot", "/v1/reload", "/v1/nodeos/backup",
 		} {
 			c, n := connect(t, Config{}, refuse, refuse)
 			resp, err := c.Do(t.Context(), "POST", route, nil)
