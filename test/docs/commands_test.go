@@ -74,6 +74,9 @@ var (
 func invocations(line string) (list [][]string) {
 	for _, part := range separators.Split(line, -1) {
 		words := strings.Fields(part)
+		if len(words) > 0 && (words[0] == "mv" || words[0] == "ln") { // their arguments are paths
+			continue
+		}
 		for i, w := range words {
 			called := w == "roundtable" || strings.HasSuffix(w, "/roundtable")
 			if called && i+1 < len(words) && (i == 0 || !notCalled.MatchString(words[i-1])) {
