@@ -142,7 +142,8 @@ var fullTier = []suite{
 		}},
 		{extra: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
-			{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
+			// Its four clusters of real nodes, each among three producers, need both CPUs.
+			{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: clustersAtOnce},
 		}},
 		{extra: true, clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 4, tests: []selection{
 			{packages: "test/power", clusters: 2},
