@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 )
 
 // Names and prefixes of objects. packs/ and tables/ have a subfolder for each backup, named after its ID.

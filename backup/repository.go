@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 	"roundtable/internal/lib/hint"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 	"roundtable/internal/lib/hint"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 )
 
 func TestAFullStoreIsSwept(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 )
 
 // Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
-	"roundtable/backup/internal/testobject"
+	"roundtable/internal/feature/testobject"
 	"roundtable/test/poll"
 )
 
