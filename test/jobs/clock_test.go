@@ -86,7 +86,8 @@ func TestAClockThatWasAheadOfTheChain(t *testing.T) {
 func startLoneMember(t *testing.T, producers int) (cluster, *drill.Member) {
 	t.Helper()
 	c := newCluster(t, drill.Options{Managers: 1, Producers: producers, Secure: true})
-	c.put("daily.toml", "every = \"24h\"\n[command]\nrun = [\"true\"]\n")
+	// The only member holds the lease, so the job must be allowed on the holder.
+	c.put("daily.toml", "every = \"24h\"\nholder = true\n[command]\nrun = [\"true\"]\n")
 	c.Up()
 	for range 2 {
 		c.run("backup", "create", "--kind", "snapshot", "--keep", "7d", "--yes", "--wait")
