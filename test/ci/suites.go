@@ -61,7 +61,8 @@ var fastTier = []suite{
 	}},
 	{"compat", []step{{tests: []selection{{packages: "test/compat"}}}}},
 	{"safety", []step{
-		{clusters: clustersAtOnce, tests: []selection{ // the longest first
+		// The short drills count every slot, so one place stays free for the other tests' bursts of work.
+		{clusters: clustersAtOnce - 1, tests: []selection{ // the longest first
 			{packages: "test/drills", names: "Short", clusters: 4},
 			{packages: "test", names: "TakeOverFromTheOldNode Recover"},
 			{packages: "test", names: "KillAtEveryStep", clusters: 2},
