@@ -44,3 +44,28 @@ func TestASafeHandoffFindsAGapWheneverItStarts(t *testing.T) {
 		}
 	}
 }
+
+// The leader set the deadline for this gap if it runs an earlier release, or if its commit was slow.
+func TestASafeHandoffDoesNotWaitPastItsDeadline(t *testing.T) {
+	const start chain.Slot = 108
+	c := newScene(t)
+	all(amongOthers, atSlot(start))(c)
+	window, _ := (start.WindowLast() + 1).Next(c.s.Round.Schedule, c.s.Cluster.Ours)
+	atSlot(window - safeGapSlots - 1)(c) // the last slot of the gap in which the holder may stop
+	c.s.Lease.Last = window + chain.WindowSlots
+	id, err := c.Handoff(t.Context(), "b", "safe", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, _ := c.group.State.Operation(id)
+	if err := c.advance(t.Context(), o, fsm.StepValidate, fsm.StepAwait, o.Handoff.From, stopTimeout); err != nil {
+		t.Fatal(err)
+	}
+
+	c.reconcile(t, &handoffMember{c.Manager})
+
+	o, _ = c.group.State.Operation(id)
+	if got := o.Current().Name; got != fsm.StepStop {
+		t.Errorf("got the step %q, want %q", got, fsm.StepStop)
+	}
+}
