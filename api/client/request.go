@@ -45,8 +45,7 @@ const (
 
 // startPath matches the routes that start an operation, except a handoff, which may be urgent.
 var startPath = regexp.MustCompile(
-	`^/cluster/(restart|upgrade|rollout|backup|backups/.+|members/.+/restore|plans/.+/run)$|` +
-		`^/v1/(nodeos/|manageos/)?(backup|snapshot|restore|snapshot_restore|reload|safely_reload|resume)$`)
+	`^/cluster/(restart|upgrade|rollout|backup|backups/.+|members/.+/restore|plans/.+/run)$`)
 
 // Option adjusts one call.
 type Option func(*request)
@@ -72,6 +71,11 @@ type request struct {
 
 func (r *request) isChange() bool {
 	return r.method != http.MethodGet && r.method != http.MethodHead && r.method != http.MethodOptions
+}
+
+// isNodeCommand reports whether r changes the member that receives it, so that no other member may get it.
+func (r *request) isNodeCommand() bool {
+	return r.isChange() && strings.HasPrefix(r.path, "/v1/")
 }
 
 func (c *Client) newRequest(method, path string, body any, opts []Option) (*request, error) {
@@ -122,7 +126,8 @@ func (r *request) allow(text string) {
 }
 
 // Do sends a request to any route, including routes without a Client method. path may have a query. body is nil, a
-// []byte to send unchanged, or a value to encode as JSON.
+// []byte to send unchanged, or a value to encode as JSON. A change below /v1/ acts on the member that receives it, so
+// it goes only to the first configured server.
 //
 // Like http.Client.Do, it returns a response of any status without an error: use Response.Err or Response.Decode.
 func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...Option) (*Response, error) {
@@ -195,6 +200,9 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	queue := slices.Clone(c.snapshot())
 	if r.isChange() && !c.cfg.Direct {
 		queue = slices.DeleteFunc(queue, func(e *endpoint) bool { return e.readOnly })
+	}
+	if r.isNodeCommand() {
+		queue = []*endpoint{c.first}
 	}
 	var pending []*endpoint
 	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()

@@ -206,6 +206,28 @@ func TestRefusedOperationHasAKnownOutcome(t *testing.T) {
 	})
 }
 
+// These routes act on the member that receives them, so another server would stop or change the wrong node.
+func TestANodeCommandGoesOnlyToTheFirstServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, first := range map[string]handler{
+			"slow to refuse": delayed(1300*time.Millisecond, reject(409, "refused")),
+			"unavailable":    reject(503, "no_leader"),
+			"frozen":         frozen,
+		} {
+			for _, route := range []string{"/v1/maintenance", "/v1/safely_pause_production?sync=true", "/v1/restore"} {
+				c, n := connect(t, Config{}, first, reply(201, "{}"))
+				resp, err := c.Do(t.Context(), "POST", route, nil)
+				if err == nil {
+					err = resp.Err()
+				}
+				if err == nil || len(n.requests) != 1 {
+					t.Errorf("%s, %s: got %v after %d requests, want an error after one", route, name, err, len(n.requests))
+				}
+			}
+		}
+	})
+}
+
 func TestOptionsAndRawBodies(t *testing.T) {
 	const body = `{"operation":"7","future":true}`
 	c, n := connect(t, Config{}, reply(202, body))
