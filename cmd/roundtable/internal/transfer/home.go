@@ -97,7 +97,7 @@ func parseAsWritten(file string, text []byte) (map[string]fields.Field, error) {
 var (
 	privateKeyPattern = regexp.MustCompile(`PVT_K1_\w+|5\w{50}\b`) // a key may follow a letter, as in \n
 	blsKeyPattern     = regexp.MustCompile(`PVT_BLS_[\w+/-]{20}`)
-	pemKeyPattern     = regexp.MustCompile(`(?s)PRIVATE KEY-----.+?-----END`)
+	pemKeyPattern     = regexp.MustCompile(`(?s)BEGIN [A-Z ]*PRIVATE KEY-----.+?-----END`)
 )
 
 // hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.

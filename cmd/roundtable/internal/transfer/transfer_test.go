@@ -222,7 +222,8 @@ func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 	source.put("key.pem.next", rand.Text())
 	previousCert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(rand.Text())})
 	previousKey := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(rand.Text())})
-	source.put("previous.key", string(previousCert)+string(previousKey))
+	secondKey := pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: []byte(rand.Text())})
+	source.put("previous.key", string(previousCert)+string(previousKey)+string(secondKey))
 	c := source.config()
 	c.TLS.CAKey = source.path("ca.key")
 	c.TLS.Key = source.path("key.pem")
@@ -233,6 +234,7 @@ func TestExportRefusesTheKeysOfAHost(t *testing.T) {
 		"previous CA key":     source.read("ca.key.last"),
 		"next TLS key":        source.read("key.pem.next"),
 		"previous TLS key":    string(previousKey),
+		"previous TLS":        string(secondKey),
 	} {
 		source.put("jobs.d/notes", content)
 		if _, err := Export(c); !strings.Contains(fmt.Sprint(err), want) {
