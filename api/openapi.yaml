@@ -2397,7 +2397,7 @@ components:
         gaps: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Oldest first"}
         advice: {type: string, enum: [no_console, one_blocks], description: "A setting that should be changed"}
         fill_error: {type: string, description: "Error of the last attempt to fill a gap from other readers"}
-        conflict_count: {type: integer, description: "The number of such files; conflicts lists only some of them"}
+        conflict_count: {type: integer, description: "The number of conflicting files; conflicts lists only some of them"}
         first_conflict: {type: string, description: "The name of one file in conflicts"}
         unchecked: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Blocks whose bundles have not been seen in the store yet"}
         listen: {type: string, description: "The gRPC address; empty while it does not listen"}

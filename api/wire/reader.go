@@ -60,7 +60,7 @@ type Reader struct {
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
 	FillError    string       `json:"fill_error,omitempty"` // error from the last attempt to fill a gap from other readers
 
-	ConflictCount int          `json:"conflict_count,omitempty"` // the number of such files; Conflicts lists only some
+	ConflictCount int          `json:"conflict_count,omitempty"` // the total, of which Conflicts lists only some
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
 	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // blocks whose bundles are not yet seen in the store
 

@@ -94,7 +94,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 			Plural(s.Files, "file"), meter.FormatSize(s.Bytes), Age(time.Duration(s.AgeSeconds)*time.Second)))
 	}
 	problem("uploads", r.StoreError)
-	problem("conflicts", joinTruncated(r.Conflicts))
+	problem("conflicts", conflictList(r))
 	field("grpc", readerService(r))
 }
 
@@ -159,14 +159,21 @@ func gapList(gaps []wire.BlockRange) string {
 		}
 		list = append(list, text)
 	}
-	return joinTruncated(list)
+	return joinTruncated(list, len(list))
 }
 
-func joinTruncated(list []string) string {
-	if more := len(list) - maxListed; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(list[:maxListed], ", "), more)
+func conflictList(r wire.Reader) string {
+	return joinTruncated(r.Conflicts, r.Summary().Conflicts)
+}
+
+// joinTruncated names the first entries of list, and says how many of the total it leaves out.
+func joinTruncated(list []string, total int) string {
+	shown := list[:min(len(list), maxListed)]
+	text := strings.Join(shown, ", ")
+	if more := total - len(shown); more > 0 {
+		return fmt.Sprintf("%s and %d more", text, more)
 	}
-	return strings.Join(list, ", ")
+	return text
 }
 
 func blockOrNone(num uint32) string {

@@ -17,6 +17,13 @@ func printed(print func(*term.Printer)) string {
 	return text.String()
 }
 
+func TestConflictsThatAreNotListedAreCounted(t *testing.T) {
+	reader := wire.Reader{Conflicts: strings.Fields("a b c d e f g"), ConflictCount: 100}
+	if got, want := conflictList(reader), "a, b, c, d, e and 95 more"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestReaders(t *testing.T) {
 	list := []wire.Reader{{
 		Member: "r1", State: wire.ReaderRunning, Restarts: 1, Held: wire.HeldForSpool,
