@@ -115,7 +115,7 @@ $(LINT):
 
 # Object stores for the repository tests, which run these targets themselves. Each prints its program's path. The first
 # build takes five minutes on one core.
-VERSITYGW_VER       := v1.8.0
+VERSITYGW_VER       := v1.12.0
 FAKE_GCS_SERVER_VER := v1.56.1
 versitygw: $(TOOLS)/versitygw-$(VERSITYGW_VER)
 	@echo $<

@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - run: .ci/as-root .ci/run

@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - if: matrix.suite == 'real' || matrix.suite == 'size'
@@ -73,7 +73,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - run: .ci/as-root .ci/full --whole ${{ matrix.suite }}
@@ -88,7 +88,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - run: make vulncheck

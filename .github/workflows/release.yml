@@ -37,7 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - run: .ci/get-nodeos /srv
@@ -58,7 +58,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # the older of the two versions that get security fixes
+          go-version: stable
           check-latest: true
           cache: false
       - run: make release VERSION="$GITHUB_REF_NAME"

@@ -174,7 +174,7 @@ func (p helpPage) flagUsage(cmd *cobra.Command, common bool) string {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if _, is := f.Annotations[commonFlag]; is == common {
-			set.AddFlag(f)
+			set.AddFlag(withoutBoolSyntax(f))
 		}
 	})
 	if !set.HasAvailableFlags() {
@@ -184,6 +184,16 @@ func (p helpPage) flagUsage(cmd *cobra.Command, common bool) string {
 		return set.FlagUsagesWrapped(p.width)
 	}
 	return p.reflow(set.FlagUsages())
+}
+
+// withoutBoolSyntax returns a flag that pflag describes as --name, not as --name[=true|false].
+func withoutBoolSyntax(f *pflag.Flag) *pflag.Flag {
+	if f.Value.Type() != "bool" {
+		return f
+	}
+	plain := *f
+	plain.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+	return &plain
 }
 
 func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
