@@ -249,8 +249,7 @@ func (p *Plan) checkTemplate(home string) error {
 		settings.Socket = filepath.Join(home, "gate.sock")
 	}
 	built, err := node.Build(settings)
-	var c *node.ConfigError
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[*node.ConfigError](err); ok {
 		return &Problem{"nodeos' configuration must be changed: " + c.Key + ": " + c.Text, c.Hint}
 	}
 	p.finalizers = built.BLSKeys

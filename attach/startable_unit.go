@@ -38,7 +38,7 @@ func (s *System) checkUnitStarts(ctx context.Context, name string, flags ...stri
 	if err := u.checkDefinition(name); err != nil {
 		return err
 	}
-	for _, required := range strings.Fields(u["Requires"] + " " + u["BindsTo"]) {
+	for required := range strings.FieldsSeq(u["Requires"] + " " + u["BindsTo"]) {
 		if strings.HasPrefix(required, "-") || strings.HasPrefix(required, `"`) { // the root mount, or an escaped name
 			continue
 		}

@@ -239,8 +239,7 @@ func (m match) entries(ctx context.Context, i, n int64) ([]entry, error) {
 		return nil, nil
 	}
 	all, err := m.base.entries(ctx, make([]entry, 0, n), m.file.First+i, n)
-	var damage *Damage
-	if errors.As(err, &damage) {
+	if _, ok := errors.AsType[*Damage](err); ok {
 		m.base.r.log.Warn("an earlier backup is not used", "backup", m.base.m.ID, "error", err)
 		m.base.broken = true
 		return nil, nil

@@ -190,8 +190,7 @@ func (c *check) table(ctx context.Context, i int, cache bool) ([]entry, error) {
 		return c.loaded[i], nil
 	}
 	entries, err := c.r.table(ctx, c.m, i)
-	var damage *Damage
-	if errors.As(err, &damage) {
+	if damage, ok := errors.AsType[*Damage](err); ok {
 		from := int64(i) * tableEntries
 		var files []uint32
 		for f := range c.m.Files {
@@ -293,8 +292,7 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs [
 	}
 	name := numberedName(packsPrefix, ref.Of, ref.Number)
 	body, err := c.r.object(ctx, c.m, packsPrefix, ref)
-	var damage *Damage
-	if errors.As(err, &damage) {
+	if damage, ok := errors.AsType[*Damage](err); ok {
 		return c.recordDamage(name, damage.Err, filesOf(segmentRefs)...)
 	}
 	if err != nil {

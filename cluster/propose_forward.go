@@ -160,8 +160,7 @@ func (c *Cluster) handleRequest(ctx context.Context, from string, req request) r
 	}
 	resp.Code = "failed"
 	resp.Text = err.Error()
-	var u *outcomeError
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*outcomeError](err); ok {
 		resp.Text = u.cause.Error()
 	}
 	for code, e := range codes {

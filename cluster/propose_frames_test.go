@@ -126,8 +126,7 @@ func TestAnswerKeepsErrors(t *testing.T) {
 }
 
 func unwrapKind(err error) error {
-	var u *outcomeError
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*outcomeError](err); ok {
 		return u.kind
 	}
 	return err

@@ -97,8 +97,7 @@ func (c *Config) checkTemplate(found *problems) {
 	if err != nil || !bytes.Contains(text, []byte("=KEY:")) {
 		return // an unreadable file is reported elsewhere
 	}
-	var open *security.OpenError
-	if errors.As(security.ClosedToReaders(c.Node.ConfigTemplate), &open) {
+	if open, ok := errors.AsType[*security.OpenError](security.ClosedToReaders(c.Node.ConfigTemplate)); ok {
 		found.add(c, key, open.Hint, "%v, and it contains a private key", open)
 	}
 }

@@ -401,8 +401,7 @@ func FuzzParse(f *testing.F) {
 			_ = c.LogValue()
 			return
 		}
-		var p *Problem
-		if !errors.As(err, &p) {
+		if _, ok := errors.AsType[*Problem](err); !ok {
 			t.Fatalf("not a problem: %v", err)
 		}
 		for _, p := range Problems(err) {

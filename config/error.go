@@ -38,8 +38,7 @@ func Problems(err error) []*Problem {
 		}
 		return list
 	}
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		list = append(list, p)
 	}
 	return list

@@ -66,8 +66,7 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 	if err := textlimit.UnmarshalTOML(text, &doc); err != nil {
 		p := &Problem{File: file, Message: strings.TrimPrefix(err.Error(), "toml: "),
 			Hint: "the file must be TOML: key = value lines, text in quotes, and each [section] only once"}
-		var at *toml.DecodeError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
 			row, col := at.Position()
 			p.File = fmt.Sprintf("%s:%d:%d", file, row, col)
 		}

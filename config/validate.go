@@ -90,8 +90,7 @@ func (c *Config) validate() error {
 }
 
 func keyOf(err error) string {
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		return p.Key
 	}
 	return ""

@@ -214,8 +214,7 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 	} else if cause != nil {
 		return cause
 	}
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err // the outer error contains the full URL with its secrets
 	}
 	var untrusted *tls.CertificateVerificationError

@@ -55,8 +55,7 @@ func NewProblem(kind error, hint, format string, args ...any) *Problem {
 
 // Hint returns the remedy for a problem, "" for other errors.
 func Hint(err error) string {
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		return p.Hint
 	}
 	return ""

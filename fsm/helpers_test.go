@@ -115,8 +115,7 @@ func sameBut(t testing.TB, want, got *State, key string) {
 
 // refusal returns a result's refusal, or nil.
 func refusal(r Result) *Refusal {
-	var f *Refusal
-	if errors.As(r.Err, &f) {
+	if f, ok := errors.AsType[*Refusal](r.Err); ok {
 		return f
 	}
 	return nil

@@ -222,8 +222,7 @@ type connectionError struct{ cause error }
 func (e *connectionError) Error() string { return "the API server does not answer: " + e.cause.Error() }
 
 func unreachable(err error) error {
-	var failed *url.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err // without the long URL
 	}
 	return &connectionError{err}

@@ -39,7 +39,7 @@ func peerLook(start int, peers string) linkInput {
 	in := linkInput{
 		now: time.Unix(1000, 0), started: time.Unix(int64(start), 0), others: []memberAddress{{id: "m2", p2p: "m2:1"}},
 	}
-	for _, word := range strings.Fields(peers) {
+	for word := range strings.FieldsSeq(peers) {
 		var c node.Connection
 		address := strings.TrimLeft(word, "+-") + ":1"
 		if word[0] != '+' {

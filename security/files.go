@@ -56,7 +56,7 @@ func NewGossipKey() []byte {
 // of them decrypt.
 func ParseGossipKeys(text []byte) ([][]byte, error) {
 	var keys [][]byte
-	for _, line := range strings.Fields(string(usertext.Tidy(text))) {
+	for line := range strings.FieldsSeq(string(usertext.Tidy(text))) {
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(key) != GossipKeySize {
 			return nil, fmt.Errorf("security: a gossip key must be %d bytes in base64, on a line of its own", GossipKeySize)

@@ -144,8 +144,7 @@ func fingerprint(path string) string {
 }
 
 func withoutPath(err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno
 	}
 	return err

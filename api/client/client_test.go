@@ -147,7 +147,7 @@ func TestDependencies(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "roundtable/api/wire") {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for _, path := range strings.Fields(string(out)) {
+	for path := range strings.FieldsSeq(string(out)) {
 		if !strings.HasPrefix(path, "roundtable/") && path != "golang.org/x/sys/unix" { // for clock
 			t.Errorf("depends on %s", path)
 		}

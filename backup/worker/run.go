@@ -246,8 +246,7 @@ func failure(err error) *Failure {
 	if errors.Is(err, backup.ErrKey) { // its own hint, if any, is more exact than that of its code
 		f.Text, f.Hint = hint.Split(err)
 	}
-	var d *backup.Damage
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*backup.Damage](err); ok {
 		f.Code = CodeDamaged
 		f.Objects = d.Objects
 		f.Files = d.Files

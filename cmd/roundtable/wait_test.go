@@ -229,7 +229,7 @@ func TestProgress(t *testing.T) {
 	}
 	// Redrawn lines are overwritten in the end.
 	var left []string
-	for _, l := range strings.Split(strings.TrimSuffix(shown, "\n"), "\n") {
+	for l := range strings.SplitSeq(strings.TrimSuffix(shown, "\n"), "\n") {
 		left = append(left, escapes.ReplaceAllString(l[strings.LastIndex(l, "\r")+1:], ""))
 	}
 	want := "cluster: demo\noperation 123 started\n12:00:00.000Z  validate  (leader)\n12:00:00.004Z  await window  a\n" +

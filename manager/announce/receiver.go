@@ -99,8 +99,7 @@ func (r *receiver) done(res result, now time.Time) {
 	r.failures++
 	r.failedAt = now
 	r.retryAfter = 0
-	var postErr *postError
-	if errors.As(res.err, &postErr) {
+	if postErr, ok := errors.AsType[*postError](res.err); ok {
 		r.retryAfter = postErr.retryAfter
 	}
 }

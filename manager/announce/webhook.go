@@ -66,8 +66,7 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 	r.Header.Set("User-Agent", "roundtable")
 	resp, err := p.client.Do(r)
 	if err != nil {
-		var urlErr *url.Error
-		if errors.As(err, &urlErr) {
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
 			err = urlErr.Err // without the URL
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -98,7 +97,7 @@ const minSecret = 6
 // redact masks all parts of u that occur in text, except the host.
 func redact(u *url.URL, text string) string {
 	parts := []string{u.RequestURI(), u.Path, u.RawQuery}
-	for _, part := range strings.Split(u.Path, "/") {
+	for part := range strings.SplitSeq(u.Path, "/") {
 		parts = append(parts, part, strings.TrimPrefix(part, "bot"))
 	}
 	for _, values := range u.Query() {

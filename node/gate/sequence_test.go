@@ -158,7 +158,7 @@ func FuzzFramer(f *testing.F) {
 		var fr framer
 		beforeLast, last := "\n", "\n"
 		endsText := func(p string) bool { return strings.HasSuffix(p, "\n") && len(p)%pipeBuf != 0 }
-		for _, p := range strings.Split(string(b), "\x00") {
+		for p := range strings.SplitSeq(string(b), "\x00") {
 			if p == "" {
 				continue
 			}

@@ -71,8 +71,7 @@ func child(t *testing.T, at int, home, does, from, sum string) (steps []string, 
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		status, ok := exit.Sys().(syscall.WaitStatus)
 		died = ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 	}

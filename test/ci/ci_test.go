@@ -26,7 +26,7 @@ func TestEveryTestHasOnePlace(t *testing.T) {
 			if len(p.selected[i]) == 0 {
 				t.Errorf("suite %s: %+v selects nothing", p.suite, sel)
 			}
-			for _, name := range strings.Fields(sel.names) {
+			for name := range strings.FieldsSeq(sel.names) {
 				if (selection{packages: sel.packages, names: name}).among(p.selected[i]) == nil {
 					t.Errorf("suite %s: %s has no test %s, or an earlier suite has taken it", p.suite, sel.packages, name)
 				}

@@ -61,7 +61,7 @@ func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
 var modules = []string{"test/compat", "test/kubernetes"}
 
 func (s selection) hasPackage(pkg string) (has bool) {
-	for _, field := range strings.Fields(s.packages) {
+	for field := range strings.FieldsSeq(s.packages) {
 		pattern, remove := strings.CutPrefix(field, "-")
 		parent, below := strings.CutSuffix(pattern, "...")
 		if pattern == pkg || below && strings.HasPrefix(pkg+"/", parent) && !slices.Contains(modules, pkg) {

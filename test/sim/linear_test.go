@@ -83,7 +83,7 @@ func (r register) signable(s sign) bool {
 	if s.epoch == r.lease.Epoch {
 		return r.lease.First <= s.slot && s.slot <= r.lease.Last
 	}
-	for _, text := range strings.Fields(r.past) {
+	for text := range strings.FieldsSeq(r.past) {
 		var epoch uint64
 		var first, last chain.Slot
 		if _, err := fmt.Sscanf(text, "%d:%d-%d", &epoch, &first, &last); err != nil {

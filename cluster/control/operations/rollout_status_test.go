@@ -20,7 +20,7 @@ func overlaid() *operationFixture {
 
 // homes changes what the members with those one-letter ids report.
 func (w *operationFixture) homes(ids string, change func(*fsm.Home)) *operationFixture {
-	for _, id := range strings.Split(ids, "") {
+	for id := range strings.SplitSeq(ids, "") {
 		h := w.s.Homes[id]
 		change(&h)
 		w.s.Homes[id] = h

@@ -53,8 +53,7 @@ func (n *Node) createSnapshot([]byte) response {
 	answer := make(chan response, 1)
 	n.post(func() {
 		n.snaps.create(func(at *node, err error) {
-			var exists errSnapshotExists
-			if errors.As(err, &exists) {
+			if _, ok := errors.AsType[errSnapshotExists](err); ok {
 				answer <- failure(500, "Internal Service Error", 3170008, "snapshot_exists_exception", "snapshot already exists",
 					httpDetail{err.Error(), "snapshot_scheduler.cpp", 190, "create_snapshot"})
 				return

@@ -98,8 +98,7 @@ func describeSyntaxError(err error) string {
 	if errors.As(err, &unknown) && len(unknown.Errors) > 0 {
 		return "unknown key " + strings.Join(unknown.Errors[0].Key(), ".")
 	}
-	var at *toml.DecodeError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*toml.DecodeError](err); ok {
 		row, _ := at.Position()
 		return "line " + strconv.Itoa(row) + " is invalid"
 	}

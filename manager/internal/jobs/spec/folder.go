@@ -166,8 +166,7 @@ func privateGroup(uid, gid uint32) bool {
 
 // fsErrorText returns a file system error without its path.
 func fsErrorText(err error) string {
-	var onPath *fs.PathError
-	if errors.As(err, &onPath) {
+	if onPath, ok := errors.AsType[*fs.PathError](err); ok {
 		err = onPath.Err
 	}
 	return err.Error()

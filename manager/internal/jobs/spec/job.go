@@ -74,8 +74,7 @@ func readJob(id string, root table) Job {
 	readSchedule(root, s)
 	readAttempts(root, s)
 
-	var refusal *fsm.Refusal
-	if errors.As(s.Check(), &refusal) {
+	if refusal, ok := errors.AsType[*fsm.Refusal](s.Check()); ok {
 		root.fail("", "shorten its data or params, or split the job", "%s", refusal.Message)
 	}
 	return job
