@@ -37,10 +37,10 @@ func TestAProducerIsListedFromTheEndOfItsWindowUntilItIsStale(t *testing.T) {
 	a.Add("alice", newer, newer.Slot)
 	only := func(b Arrival) map[string]Received { return map[string]Received{"alice": {"alice", b, b}} }
 	for now, want := range map[chain.Slot]map[string]Received{
-		start + 11:                                 {},
-		newer.Slot + 11:                            only(older),
-		newer.Slot + 12:                            only(newer),
-		newer.Slot + 126*chain.WindowSlots - 1:     only(newer), // a round of the longest schedule
+		start + 11:                             {},
+		newer.Slot + 11:                        only(older),
+		newer.Slot + 12:                        only(newer),
+		newer.Slot + 126*chain.WindowSlots - 1: only(newer), // a round of the longest schedule
 		newer.Slot + keptWindows*chain.WindowSlots: {},
 	} {
 		if diff := cmp.Diff(want, a.ByProducer(now)); diff != "" {
