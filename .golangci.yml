@@ -68,6 +68,9 @@ linters:
       # Users' backup keys are X25519, and the reader's stored files use S2.
       - linters: [staticcheck]
         text: SA1019.*(age\.(GenerateX25519Identity|ParseRecipients)|s2\.Encode) is deprecated
+      # The chain's finalizer keys are BLS12-381.
+      - linters: [staticcheck]
+        text: SA1019.*circl/ecc/bls12381 is deprecated
       - path: _test\.go
         linters: [noctx, bodyclose, usestdlibvars]
       - path: (_test\.go|test/|clustertest/)
