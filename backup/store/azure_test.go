@@ -40,6 +40,8 @@ func (a *azurite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case a.fail != "":
 		refuse(a.code, a.fail)
+	case !slices.Equal(r.Header.Values("x-ms-version"), []string{"2026-06-06"}): // as an account without a newer API does
+		refuse(http.StatusBadRequest, "InvalidHeaderValue")
 	case !strings.HasPrefix(r.Header.Get("Authorization"), "SharedKey account:"):
 		refuse(http.StatusForbidden, "AuthenticationFailed")
 	case !strings.HasPrefix(name, "kept"):

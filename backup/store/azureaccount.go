@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -42,6 +43,18 @@ var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
 
+// azureAPIVersion is the version of the blob service's API that we request. The library's default is the newest one,
+// which accounts and emulators refuse until they are updated.
+const azureAPIVersion = "2026-06-06"
+
+// azureVersionPolicy requests azureAPIVersion. The blob client does not support ClientOptions.APIVersion.
+type azureVersionPolicy struct{}
+
+func (azureVersionPolicy) Do(req *policy.Request) (*http.Response, error) {
+	req.Raw().Header["x-ms-version"] = []string{azureAPIVersion} // the library's key is lowercase; Set would add another
+	return req.Next()
+}
+
 // azureContainer returns a client that authenticates with a shared key, a shared access signature, a connection string,
 // or a principal.
 func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Client, error) {
@@ -70,6 +83,7 @@ func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Cli
 		}
 	}
 	options := &container.ClientOptions{ClientOptions: o}
+	options.PerCallPolicies = []policy.Policy{azureVersionPolicy{}}
 	key := secret("AZURE_STORAGE_KEY")
 	sas := secret("AZURE_STORAGE_SAS_TOKEN")
 	if key == "" && sas == "" && connection != "" {
