@@ -79,6 +79,7 @@ var variants = []struct {
 	{vArray(vUint(0xffffffff), vUint(math.MaxUint64)), `[4294967295,"18446744073709551615"]`},
 	{vArray(vDouble(0.1), vDouble(1e21), vDouble(-1e-7)), `[0.1,1e+21,-1e-7]`},
 	{vString("<a&b>\"\\\n\x01é\u2028\xff"), `"\u003ca\u0026b\u003e\"\\\n\u0001é\u2028\ufffd"`},
+	{vString("\xffa\xe2\x80<\ufffd"), `"\ufffda\ufffd\ufffd\u003c` + "\ufffd" + `"`}, // a valid U+FFFD is not escaped
 	{
 		vObject(pair("b", vUint(1)), pair("", vNull), pair("b", vObject(pair("z", vTrue), pair("Z", vTrue)))),
 		`{"":null,"b":{"Z":true,"z":true}}`,

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 )
 
 // maxVariantDepth is nodeos' nesting limit for JSON.
@@ -141,7 +142,31 @@ func appendDouble(dst []byte, v float64) []byte {
 	return append(dst, text...)
 }
 
+// appendString writes each byte that is not UTF-8 as the escape \ufffd, as in stored blocks. encoding/json would write
+// the character itself, and the same block would have other bytes.
 func appendString(dst, v []byte) []byte {
-	text, _ := json.Marshal(string(v)) // cannot fail for a string
-	return append(dst, text...)
+	dst = append(dst, '"')
+	for {
+		valid := validUTF8Length(v)
+		quoted, _ := json.Marshal(string(v[:valid])) // cannot fail for a string
+		dst = append(dst, quoted[1:len(quoted)-1]...)
+		if valid == len(v) {
+			return append(dst, '"')
+		}
+		dst = append(dst, `\ufffd`...)
+		v = v[valid+1:]
+	}
+}
+
+// validUTF8Length returns the length of the longest prefix that is valid UTF-8.
+func validUTF8Length(text []byte) int {
+	length := 0
+	for length < len(text) {
+		r, size := utf8.DecodeRune(text[length:])
+		if r == utf8.RuneError && size == 1 {
+			break
+		}
+		length += size
+	}
+	return length
 }
