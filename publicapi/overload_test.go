@@ -64,6 +64,7 @@ func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 func TestSlowClientsHoldNothingBeyondTheDeadline(t *testing.T) {
 	const header = "POST " + getAccount + " HTTP/1.1\r\nHost: x\r\n"
 	const unread = 10*time.Second + writeGrace
+	const linger = 500 * time.Millisecond // net/http waits this long after its FIN if a body was not read to its end
 	for name, c := range map[string]struct {
 		text     string
 		trickle  bool // the client then sends a byte every second and reads; otherwise it does neither
@@ -98,8 +99,14 @@ func TestSlowClientsHoldNothingBeyondTheDeadline(t *testing.T) {
 					t.Error("disconnected before the deadline")
 				}
 				time.Sleep(2 * time.Millisecond)
-				if open, busy := w.connections.count(); open+busy+len(w.largeBodies) != 0 {
-					t.Errorf("%d open, %d busy, %d large bodies", open, busy, len(w.largeBodies))
+				if _, busy := w.connections.count(); busy+len(w.largeBodies) != 0 {
+					t.Errorf("got %d busy connections and %d large bodies, want none", busy, len(w.largeBodies))
+				}
+				if strings.HasSuffix(name, "body") {
+					time.Sleep(linger)
+				}
+				if open, _ := w.connections.count(); open != 0 {
+					t.Errorf("got %d open connections, want none", open)
 				}
 				time.Sleep(time.Second) // lets the client's goroutine end
 			})
