@@ -22,6 +22,7 @@ import (
 	"roundtable/internal/antelope/statesize"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stablejson"
 	"roundtable/node"
 	"roundtable/textfile"
 )
@@ -80,7 +81,7 @@ func compact(text string) string {
 }
 
 func (c configuration) encode() []byte {
-	text, _ := json.Marshal(c) // cannot fail for strings and a map
+	text, _ := stablejson.Marshal(c) // cannot fail for strings and a map
 	return text
 }
 

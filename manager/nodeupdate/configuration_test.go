@@ -116,3 +116,12 @@ func TestAHomeWithBracketsIsCleanedUp(t *testing.T) {
 		t.Errorf("got %s, want it removed", stale)
 	}
 }
+
+// Another hash would restart the node after an upgrade of its manager.
+func TestALatin1ValueKeepsTheHashThatReleasesGaveIt(t *testing.T) {
+	const want = "e777423ea22317d0"
+	c := configuration{Template: "agent-name = Caf\xe9\n"}
+	if got := c.hash(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stablejson"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
 	"roundtable/node"
@@ -82,7 +82,7 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	}
 	opts.Join = ""
 	opts.Neighbors = nil
-	text, err := json.Marshal(opts)
+	text, err := stablejson.Marshal(opts)
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
 

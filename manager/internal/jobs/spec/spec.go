@@ -8,13 +8,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"roundtable/fsm"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/stablejson"
 	"roundtable/internal/lib/userpath"
 )
 
@@ -121,7 +121,7 @@ func (j Job) digest() string {
 		j.Command = new(*j.Command)
 		j.Command.Output = cmp.Or(j.Command.Output, legacyOutputLimit)
 	}
-	canonical, _ := json.Marshal([]any{j.Spec, j.Command}) //nolint:errchkjson // these types always encode
+	canonical, _ := stablejson.Marshal([]any{j.Spec, j.Command}) // these types always encode
 	sum := sha256.Sum256(canonical)
 	return hex.EncodeToString(sum[:8])
 }

@@ -8,7 +8,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"unicode/utf8"
+
+	"roundtable/internal/lib/stablejson"
 )
 
 // maxVariantDepth is nodeos' nesting limit for JSON.
@@ -100,7 +101,7 @@ func (v variant) appendJSON(dst []byte) []byte {
 	case variantBool:
 		return strconv.AppendBool(dst, r.Bool())
 	case variantString:
-		return appendString(dst, r.Bytes())
+		return stablejson.AppendString(dst, r.Bytes())
 	case variantBlob:
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), r.Bytes()), '"')
 	case variantArray:
@@ -112,7 +113,7 @@ func (v variant) appendJSON(dst []byte) []byte {
 	case variantObject:
 		dst = append(dst, '{')
 		for i, m := range v.members() {
-			dst = m.value.appendJSON(append(appendString(appendComma(dst, i), m.key), ':'))
+			dst = m.value.appendJSON(append(stablejson.AppendString(appendComma(dst, i), m.key), ':'))
 		}
 		return append(dst, '}')
 	default:
@@ -140,33 +141,4 @@ func appendDouble(dst []byte, v float64) []byte {
 		return strconv.AppendQuote(dst, strconv.FormatFloat(v, 'g', -1, 64))
 	}
 	return append(dst, text...)
-}
-
-// appendString writes each byte that is not UTF-8 as the escape \ufffd, as in stored blocks. encoding/json would write
-// the character itself, and the same block would have other bytes.
-func appendString(dst, v []byte) []byte {
-	dst = append(dst, '"')
-	for {
-		valid := validUTF8Length(v)
-		quoted, _ := json.Marshal(string(v[:valid])) // cannot fail for a string
-		dst = append(dst, quoted[1:len(quoted)-1]...)
-		if valid == len(v) {
-			return append(dst, '"')
-		}
-		dst = append(dst, `\ufffd`...)
-		v = v[valid+1:]
-	}
-}
-
-// validUTF8Length returns the length of the longest prefix that is valid UTF-8.
-func validUTF8Length(text []byte) int {
-	length := 0
-	for length < len(text) {
-		r, size := utf8.DecodeRune(text[length:])
-		if r == utf8.RuneError && size == 1 {
-			break
-		}
-		length += size
-	}
-	return length
 }
