@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -29,7 +30,7 @@ func TestNames(t *testing.T) {
 			t.Errorf("%s is in namespace %q", key, m.GetNamespace())
 		}
 		for k, v := range m.GetLabels() {
-			if bad := append(validation.IsQualifiedName(k), validation.IsValidLabelValue(v)...); len(bad) > 0 {
+			if bad := append(content.IsLabelKey(k), content.IsLabelValue(v)...); len(bad) > 0 {
 				t.Errorf("%s: label %s=%s: %v", key, k, v, bad)
 			}
 		}
