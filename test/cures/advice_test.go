@@ -94,9 +94,11 @@ func (a advice) follow(begins string, replacements ...string) advice {
 // ends waits until the alert is gone, on a member that knows the cluster's state.
 func (a advice) ends() {
 	a.c.T.Helper()
+	// A member that is catching up leaves out most alerts, so it cannot tell whether this one has ended.
+	mayPersist := func(b wire.Alert) bool { return b.Code == a.Code || b.Code == "catching_up" }
 	a.c.Eventually(patience, "the end of "+a.Code, func(ctx context.Context) error {
 		o, err := a.c.api().Overview(ctx)
-		if err != nil || o.Leader == "" || slices.ContainsFunc(o.Alerts, func(b wire.Alert) bool { return b.Code == a.Code }) {
+		if err != nil || o.Leader == "" || slices.ContainsFunc(o.Alerts, mayPersist) {
 			return fmt.Errorf("got the leader %q, the alerts %+v and error %w", o.Leader, o.Alerts, err)
 		}
 		return nil
