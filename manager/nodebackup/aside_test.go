@@ -269,14 +269,16 @@ func TestADirtyStateWithoutBlocksIsNoData(t *testing.T) {
 	genesis := []string{"--genesis-json", "genesis.json"}
 	for name, c := range map[string]struct {
 		args      []string
+		settings  []string
 		lastBlock uint32
 		want      bool
 	}{
 		"no block":              {args: genesis, want: true},
 		"blocks":                {args: genesis, lastBlock: 20},
 		"nothing to begin with": {},
+		"it keeps no block log": {args: genesis, settings: []string{"--block-log-retain-blocks=0"}},
 	} {
-		d := newDataFolder(t)
+		d := newDataFolder(t, c.settings...)
 		_, oneOffArgs := splitOneOffs(c.args)
 		d.starter.rememberOneOffs(oneOffArgs)
 		d.put("state/shared_memory.bin", "dirty")

@@ -151,8 +151,6 @@ func nothingToRecoverFrom(c *cluster) {
 func aDirtyState(c *cluster) {
 	c.withoutLocalSources()
 	c.up()
-	// Without a final block, the node would simply start again from the genesis.
-	c.awaitMember(c.last, "has final blocks", func(m wire.Member) bool { return m.LIB > 2 })
 	c.must(c.KillNode(c.T.Context(), c.last))
 	c.alert("alarm.dirty").follow("backup restore", "FILE|URL", c.snapshotOf(c.first)).ends()
 }

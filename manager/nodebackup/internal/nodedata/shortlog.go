@@ -32,6 +32,12 @@ func (p Paths) blockLimit() (int64, bool) {
 	return stride * (files + 1), split && limited && p.Layout().Archive == ""
 }
 
+// KeepsNoBlocks reports whether the node is configured to write no block log.
+func (p Paths) KeepsNoBlocks() bool {
+	limit, limited := p.blockLimit()
+	return limited && limit == 0
+}
+
 // indexEntrySize is the size of one entry in a block log's index.
 const indexEntrySize = 8
 
