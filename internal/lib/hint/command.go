@@ -6,9 +6,9 @@ import (
 )
 
 // command matches a roundtable command in a shell line, after a colon or semicolon in a message, or after a word such
-// as "run". It captures that word, if any, and the arguments.
+// as "run". It captures that word, if any, and the arguments. The bar in a placeholder such as FILE|URL is no pipe.
 var command = regexp.MustCompile(
-	`(?:^|\(|[|;:&] |ssh \S+ |\b(run|use|see|with|and|or|then) )roundtable((?: [^\s|;&()]*[^\s|;&(),.:])+)`)
+	`(?:^|\(|[|;:&] |ssh \S+ |\b(run|use|see|with|and|or|then) )roundtable((?: (?:[^\s|;&()]|\|[A-Z])*[^\s|;&(),.:])+)`)
 
 // sentenceResumes matches the first word after a command in mid-sentence. "on" is also an argument of maintenance.
 var sentenceResumes = regexp.MustCompile(

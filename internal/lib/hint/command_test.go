@@ -11,6 +11,7 @@ func TestEditCommandsFindsEachCommand(t *testing.T) {
 		"it is down; run roundtable maintenance off@, or: roundtable handoff@",
 		"run roundtable maintenance on@ and roundtable reload@ there",
 		"see roundtable status@ on the other host, then run roundtable rollout --wait@ again.",
+		"start it with roundtable backup restore --snapshot FILE|URL@",
 		"b still runs roundtable v2",
 		"the user must run roundtable in that folder",
 	} {
