@@ -9,22 +9,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	testaddress "roundtable/test/loopback"
 )
 
 // reachedAs gives a member fixed ports, which others reach by a host name.
 func reachedAs(t *testing.T, cfg Config, host string) Config {
 	t.Helper()
 	for _, p := range []struct{ bind, advertise *string }{{&cfg.RaftBind, &cfg.RaftAdvertise}, {&cfg.GossipBind, &cfg.GossipAdvertise}} {
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		*p.bind = l.Addr().String()
+		*p.bind = testaddress.Localhost(t)
 		_, port, _ := net.SplitHostPort(*p.bind)
 		*p.advertise = net.JoinHostPort(host, port)
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
 	}
 	return cfg
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/lib/freeport"
 	"roundtable/manager"
 	"roundtable/manager/localnode"
 )
@@ -153,7 +154,7 @@ func addressesFree(members []*Member) bool {
 	for _, m := range members {
 		for _, host := range []string{m.host, m.proxyHost} {
 			for _, port := range []int{m.raft, m.gossip, m.p2p} {
-				if !canListen("tcp", host, port) || !canListen("udp", host, port) {
+				if !freeport.CanListen("tcp", host, port) || !freeport.CanListen("udp", host, port) {
 					return false
 				}
 			}

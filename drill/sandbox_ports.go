@@ -1,20 +1,10 @@
 package drill
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
-	"net"
-	"strconv"
-	"sync"
-	"syscall"
-)
 
-var ports struct {
-	sync.Mutex
-	reserved []net.PacketConn // held for as long as this process lives
-}
+	"roundtable/internal/lib/freeport"
+)
 
 func reservePorts(list ...*int) (err error) {
 	for _, port := range list {
@@ -25,48 +15,10 @@ func reservePorts(list ...*int) (err error) {
 	return nil
 }
 
-// freePort finds a loopback port that is free for TCP and UDP, and that no running process has reserved: a killed
-// member stops listening, but will need its port again. It stays below the kernel's ephemeral range, so that no
-// outgoing connection can take the port.
 func freePort() (int, error) {
-	ports.Lock()
-	defer ports.Unlock()
-	for range 1000 {
-		port := 12000 + rand.IntN(20000)
-		// Reserve the port with an abstract Unix socket, which is per network namespace like the port, has no owner, and
-		// disappears with its process.
-		name := "@roundtable-port-" + strconv.Itoa(port)
-		reservation, err := net.ListenPacket("unixgram", name) //nolint:noctx // never blocks
-		if errors.Is(err, syscall.EADDRINUSE) {
-			continue
-		} else if err != nil {
-			return 0, fmt.Errorf("drill: reserve a port: %w", err)
-		}
-		if !canListen("tcp", "127.0.0.1", port) || !canListen("udp", "127.0.0.1", port) {
-			_ = reservation.Close()
-			continue
-		}
-		ports.reserved = append(ports.reserved, reservation)
-		return port, nil
-	}
-	return 0, errors.New("drill: no free port on loopback")
-}
-
-// canListen reports whether an address is free. It blocks forks while it checks: a child would hold the socket until it
-// execs, and the next listener would find the address in use.
-func canListen(network, host string, port int) bool {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	address := net.JoinHostPort(host, strconv.Itoa(port))
-	var c io.Closer
-	var err error
-	if network == "udp" {
-		c, err = net.ListenPacket(network, address) //nolint:noctx // closed at once
-	} else {
-		c, err = net.Listen(network, address) //nolint:noctx // closed at once
-	}
+	port, err := freeport.Reserve()
 	if err != nil {
-		return false
+		return 0, fmt.Errorf("drill: %w", err)
 	}
-	return c.Close() == nil
+	return port, nil
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"roundtable/internal/lib/freeport"
 )
 
 // TestProbedPortStaysFree: other sandboxes start processes while one probes for its ports.
@@ -35,7 +37,7 @@ func TestProbedPortStaysFree(t *testing.T) {
 	defer wg.Wait()
 	defer close(over)
 	for range 400 {
-		if !canListen("tcp", "127.0.0.1", port) {
+		if !freeport.CanListen("tcp", "127.0.0.1", port) {
 			t.Fatal("the port is not free")
 		}
 		syscall.ForkLock.RLock()

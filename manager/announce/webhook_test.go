@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,6 +17,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
+	"roundtable/test/loopback"
 )
 
 // hostile is untrusted text, such as a line of nodeos' log or a member's name.
@@ -195,12 +195,8 @@ func TestReceivers(t *testing.T) {
 		})
 	}
 	t.Run("not listening", func(t *testing.T) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		l.Close()
-		_, err = newPoster().post(t.Context(), settings(t, config.FormatSlack, "http://"+l.Addr().String()+secretPath), message())
+		nowhere := "http://" + loopback.Localhost(t) + secretPath
+		_, err := newPoster().post(t.Context(), settings(t, config.FormatSlack, nowhere), message())
 		if err == nil || strings.Contains(err.Error(), "s3cr3t") || !strings.Contains(err.Error(), "refused") {
 			t.Error(err)
 		}

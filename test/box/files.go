@@ -13,14 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/drill"
+	"roundtable/test/loopback"
 )
 
 // FreeAddress returns a free address on 127.0.0.1 that is reserved for this process.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
-	port, err := drill.FreePort()
-	Must(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", port)
+	return loopback.Localhost(t)
 }
 
 // Grep finds the files below a folder that contain the text, ignoring the nodes' sparse database files. The folder may

@@ -5,39 +5,53 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"sync"
 	"testing"
+
+	"roundtable/internal/lib/freeport"
 )
 
 // host is a loopback address unique to this process: no other process's test can take one of its ports, as a listener or as the source port
 // of a connection, between Address and the child's start, or during a restart of the child.
 var host = fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>15&0x3f, os.Getpid()>>7&0xff, 1+os.Getpid()&0x7f)
 
+// The ports lie above the kernel's default ephemeral range, and above those of the drills. A config.toml may not repeat
+// a port number, even on another address, and tests mix our addresses with those of servers that listen on port 0.
+const (
+	firstPort = 61000
+	portCount = 65536 - firstPort
+)
+
 var ports struct {
 	sync.Mutex
-	given map[string]bool
+	tried int
 }
 
-// Address returns an unused address, host:port. It is safe for concurrent use.
+// Address returns an unused address, host:port. It is safe for concurrent use. The ports are handed out in turn, so one
+// repeats only after thousands of calls.
 func Address(t testing.TB) string {
 	t.Helper()
 	ports.Lock()
 	defer ports.Unlock()
-	if ports.given == nil {
-		ports.given = map[string]bool{}
-	}
-	for range 100 {
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", host+":0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := l.Addr().String()
-		l.Close()
-		if !ports.given[a] {
-			ports.given[a] = true
-			return a
+	for range portCount {
+		port := firstPort + ports.tried%portCount
+		ports.tried++
+		if freeport.CanListen("tcp", host, port) {
+			return net.JoinHostPort(host, strconv.Itoa(port))
 		}
 	}
-	t.Fatal("no free port")
+	t.Fatalf("no free port on %s", host)
 	return ""
+}
+
+// Localhost returns an unused address on 127.0.0.1, for a server that must be reached there. No other test gets its
+// port, so the server can stop and start again.
+func Localhost(t testing.TB) string {
+	t.Helper()
+	port, err := freeport.Reserve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 }

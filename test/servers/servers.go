@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/fsutil"
+	"roundtable/test/loopback"
 )
 
 // The root user of an S3 server.
@@ -120,13 +121,9 @@ func (s *Server) begin(t testing.TB, health string) {
 // address selects an unused address.
 func (s *Server) address(t testing.TB) string {
 	t.Helper()
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	s.URL = "http://" + l.Addr().String()
-	return l.Addr().String()
+	address := loopback.Localhost(t)
+	s.URL = "http://" + address
+	return address
 }
 
 // Start starts or restarts the server and returns once it answers.
