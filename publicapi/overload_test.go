@@ -65,19 +65,21 @@ func TestSlowClientsHoldNothingBeyondTheDeadline(t *testing.T) {
 	const header = "POST " + getAccount + " HTTP/1.1\r\nHost: x\r\n"
 	const unread = 10*time.Second + writeGrace
 	const linger = 500 * time.Millisecond // net/http waits this long after its FIN if a body was not read to its end
+	largeBody := header + "Content-Length: 99999\r\n\r\n" + strings.Repeat("x", smallBody)
 	for name, c := range map[string]struct {
 		text     string
 		trickle  bool // the client then sends a byte every second and reads; otherwise it does neither
 		deadline time.Duration
+		linger   time.Duration
 	}{
-		"no request":          {"", false, headerTimeout},
-		"slow header":         {header + "X: ", true, headerTimeout},
-		"slow body":           {header + "Content-Length: 999\r\n\r\n", true, readTimeout},
-		"slow large body":     {header + "Content-Length: 99999\r\n\r\n" + strings.Repeat("x", smallBody), true, readTimeout},
-		"unread response":     {post(getAccount), false, unread},
-		"unread refusal":      {post("/v1/producer/pause"), false, unread},
-		"unread health check": {post(HealthPath), false, unread},
-		"unread syntax error": {"?\r\n\r\n", false, readTimeout + writeGrace},
+		"no request":          {"", false, headerTimeout, 0},
+		"slow header":         {header + "X: ", true, headerTimeout, 0},
+		"slow body":           {header + "Content-Length: 999\r\n\r\n", true, readTimeout, linger},
+		"slow large body":     {largeBody, true, readTimeout, linger},
+		"unread response":     {post(getAccount), false, unread, 0},
+		"unread refusal":      {post("/v1/producer/pause"), false, unread, 0},
+		"unread health check": {post(HealthPath), false, unread, 0},
+		"unread syntax error": {"?\r\n\r\n", false, readTimeout + writeGrace, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -102,9 +104,7 @@ func TestSlowClientsHoldNothingBeyondTheDeadline(t *testing.T) {
 				if _, busy := w.connections.count(); busy+len(w.largeBodies) != 0 {
 					t.Errorf("got %d busy connections and %d large bodies, want none", busy, len(w.largeBodies))
 				}
-				if strings.HasSuffix(name, "body") {
-					time.Sleep(linger)
-				}
+				time.Sleep(c.linger)
 				if open, _ := w.connections.count(); open != 0 {
 					t.Errorf("got %d open connections, want none", open)
 				}
