@@ -292,6 +292,20 @@ func TestADirtyStateWithoutBlocksIsNoData(t *testing.T) {
 	}
 }
 
+func TestADirtyStateStaysIfTheSettingsAreUnknown(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	d.starter.paths.Setup = func() node.Setup { return node.Setup{} }
+	_, oneOffArgs := splitOneOffs([]string{"--genesis-json", "genesis.json"})
+	d.starter.rememberOneOffs(oneOffArgs)
+	d.put("state/shared_memory.bin", "dirty")
+	again, _ := d.Rescue(node.Exit{Cause: node.CauseDirty, Code: 2})
+	kept := nodedata.Exists(d.paths.Data("state", "shared_memory.bin"))
+	if again || !kept {
+		t.Errorf("got restart = %t and kept = %t, want the node to stay down with its state", again, kept)
+	}
+}
+
 // A node that keeps no block log has only its state, which another version may load with the same fork_db.dat.
 func TestStartingAfreshKeepsAStateThatIsNotDirty(t *testing.T) {
 	t.Parallel()

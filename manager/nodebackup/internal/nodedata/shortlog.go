@@ -32,10 +32,13 @@ func (p Paths) blockLimit() (int64, bool) {
 	return stride * (files + 1), split && limited && p.Layout().Archive == ""
 }
 
-// KeepsNoBlocks reports whether the node is configured to write no block log.
-func (p Paths) KeepsNoBlocks() bool {
+// WritesBlockLog reports whether the node is known to write a block log. If its settings are unknown, it returns false.
+func (p Paths) WritesBlockLog() bool {
+	if p.historySettings().Unsure {
+		return false
+	}
 	limit, limited := p.blockLimit()
-	return limited && limit == 0
+	return !limited || limit != 0
 }
 
 // indexEntrySize is the size of one entry in a block log's index.
