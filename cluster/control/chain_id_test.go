@@ -113,6 +113,19 @@ func TestOperatorChangesTheChain(t *testing.T) {
 	}
 }
 
+// A witness cannot check the digits that the reports omit. The members stay fit, so they must still watch their blocks.
+func TestAMemberJudgesItsChainByTheDigitsThatOthersSee(t *testing.T) {
+	mistyped := firstChain[:len(firstChain)-1] + "0"
+	for bound, want := range map[string]bool{firstChain: false, mistyped: false, secondChain: true} {
+		c := newScene(t)
+		c.s.Cluster.ChainID = bound
+		c.node.view.ChainID = firstChain
+		if got := c.onOtherChain(c.s); got != want {
+			t.Errorf("bound to %s: got on another chain = %t, want %t", bound, got, want)
+		}
+	}
+}
+
 // waysOffTheChain change the report of a node whose head is recent, but not on the cluster's chain.
 var waysOffTheChain = map[string]func(*health.Peer){
 	"another chain": func(p *health.Peer) { p.Report.Chain = secondChain[:chainDigits] },

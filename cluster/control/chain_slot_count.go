@@ -39,7 +39,8 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	c.slot = now
 	node := c.node.View()
-	otherChain := s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID
+	chainUnknown := s.Cluster.ChainID != "" && node.ChainID == ""
+	otherChain := chainUnknown || c.onOtherChain(s)
 	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 || otherChain {
 		return requeueAfter, nil
 	}

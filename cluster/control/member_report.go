@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/serving"
 	"roundtable/internal/lib/netaddr"
 )
 
@@ -17,7 +18,7 @@ import (
 const reportInterval = chain.SlotMillis * time.Millisecond
 
 // chainDigits is how many digits of the chain id a report contains.
-const chainDigits = 16
+const chainDigits = serving.ChainDigits
 
 // reportController publishes this member's health.
 type reportController struct {
