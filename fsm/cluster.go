@@ -20,7 +20,7 @@ type Cluster struct {
 
 	Overlay  string  `json:"overlay,omitempty"`   // config.ini lines for every member's node, applied on top of its own template
 	Overlaid uint64  `json:"overlaid,omitempty"`  // index of the entry that last changed Overlay
-	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until Overlay is rolled out to all members
+	Proven   *string `json:"proven,omitempty"`    // the previous overlay, kept until a rollout of Overlay succeeds or all members have it
 	TakeOver bool    `json:"take_over,omitempty"` // the last member that a rollout restarts takes over production
 
 	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms; 0: indefinite. Since version 5
@@ -299,6 +299,12 @@ type RaiseAlarm struct {
 func (RaiseAlarm) Kind() string { return "alarm.raise" }
 
 func (c RaiseAlarm) minVersion() uint32 { return c.Details.minVersion() }
+
+func (c RaiseAlarm) clipped() Command {
+	c.Text = clip(c.Text)
+	c.Details = c.Details.clipped()
+	return c
+}
 
 func (c RaiseAlarm) apply(s *State, e Entry) error {
 	if c.Name == "" {

@@ -19,6 +19,11 @@ type NoteCrash struct {
 // Kind implements Command.
 func (NoteCrash) Kind() string { return "operation.crash" }
 
+func (c NoteCrash) clipped() Command {
+	c.Exit = clip(c.Exit)
+	return c
+}
+
 func (c NoteCrash) apply(s *State, e Entry) error {
 	i := indexOf(s.Operations, c.ID)
 	if i < 0 {

@@ -100,6 +100,12 @@ func (c Extend) minVersion() uint32 { return versionIf(finalSince, c.Final != ch
 
 func (c Release) minVersion() uint32 { return versionIf(finalSince, c.Final != chain.Block{}) }
 
+func (c Grant) clipped() Command {
+	c.Reason = clip(c.Reason)
+	c.Details = c.Details.clipped()
+	return c
+}
+
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
 		return ErrEpoch.with("the grant is for epoch %d, but the next epoch is %d", c.Epoch, s.Lease.Epoch+1)
@@ -144,6 +150,11 @@ func (c Extend) apply(s *State, _ Entry) error {
 	s.Lease.Last = c.Last
 	s.advanceFinal(c.Final)
 	return nil
+}
+
+func (c Release) clipped() Command {
+	c.Reason = clip(c.Reason)
+	return c
 }
 
 func (c Release) apply(s *State, e Entry) error {

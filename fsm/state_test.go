@@ -100,7 +100,7 @@ func TestTextsAreClippedBetweenRunes(t *testing.T) {
 }
 
 func TestEntriesAreBounded(t *testing.T) {
-	if _, err := Encode(Entry{Command: alarmOf("test", "", strings.Repeat("x", MaxEntry))}); err == nil {
+	if _, err := Encode(Entry{Command: alarmOf("test", strings.Repeat("x", MaxEntry), "")}); err == nil {
 		t.Fatal("an entry of any size is taken")
 	}
 	if _, err := Encode(Entry{Key: strings.Repeat("x", MaxKey+1), Command: alarmOf("test", "", "")}); err == nil {
@@ -124,6 +124,8 @@ func TestLongReasonsAreCutBeforeTheLog(t *testing.T) {
 	for _, c := range []Command{
 		TurnOperation{ID: 1, Number: 1, Step: StepUndo, Members: []string{"a"}, Fault: text}, ReportOperation{ID: 1, Number: 1, Member: "a", Text: text, Ended: true, Fault: text},
 		FinishOperation{ID: 1, Step: StepUndo, Number: 1, Outcome: Failed, Reason: text}, CancelOperation{ID: 1, Reason: text},
+		RaiseAlarm{Name: "backup", Text: text, Details: Details{Reason: text}}, NoteCrash{ID: 1, Member: "a", Exit: text},
+		Grant{Epoch: 1, Reason: text, Details: Details{Reason: text}}, Release{Epoch: 1, Reason: text},
 	} {
 		raw, err := Encode(Entry{Command: c})
 		if err != nil {
