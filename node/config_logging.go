@@ -143,8 +143,8 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 			continue
 		}
 		l.Appenders = to
-		if l.Name == "default" && l.Enabled != nil { // keep it enabled: it logs blocks and exit reasons (fact 76)
-			l.Enabled = new(true)
+		if l.Name == "default" {
+			l.keepErrorsOnStderr()
 		}
 		if i := slices.IndexFunc(c.Loggers, func(have logger) bool { return have.Name == l.Name }); i >= 0 {
 			c.Loggers[i] = l
@@ -153,6 +153,19 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 		}
 	}
 	return nil
+}
+
+// keepErrorsOnStderr undoes the settings that would hide why nodeos exits (fact 76). It changes nothing else.
+func (l *logger) keepErrorsOnStderr() {
+	if l.Enabled != nil {
+		l.Enabled = new(true)
+	}
+	if l.Level == "off" {
+		l.Level = "error"
+	}
+	if !slices.Contains(l.Appenders, "stderr") {
+		l.Appenders = append(l.Appenders, "stderr")
+	}
 }
 
 // withoutTrailingCommas replaces trailing commas with spaces, because nodeos accepts them and they are a common

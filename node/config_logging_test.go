@@ -27,6 +27,22 @@ func TestTheDefaultLoggerCannotBeDisabled(t *testing.T) {
 	}
 }
 
+func TestTheDefaultLoggerWritesItsErrorsToStderr(t *testing.T) {
+	const appenders = `[{"name": "net", "type": "gelf", "args": {}}, {"name": "console", "type": "console"}]`
+	for settings, want := range map[string]string{
+		`"level": "info", "appenders": ["net"]`:            "info [net stderr]",
+		`"level": "debug"`:                                 "debug [stderr]",
+		`"level": "off", "appenders": ["console"]`:         "error [stderr]",
+		`"level": "warn", "appenders": ["console", "net"]`: "warn [stderr net]",
+	} {
+		addition := `{"appenders": ` + appenders + `, "loggers": [{"name": "default", ` + settings + `}]}`
+		l := must[*loggingConfig](t)(newLogging([]byte(addition), "debug")).Loggers[0]
+		if got := fmt.Sprintf("%s %v", l.Level, l.Appenders); l.Name != "default" || got != want {
+			t.Errorf("%s: got %s for the logger %s, want %s for default", settings, got, l.Name, want)
+		}
+	}
+}
+
 // nodeos does not start if a list in logging.json is null (fc's source, variant.cpp).
 func TestALoggerWithoutAppendersGetsAnEmptyList(t *testing.T) {
 	for _, addition := range []string{

@@ -74,7 +74,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 		return "it runs in different folders"
 	case errors.Join(err, err1, err2) != nil:
 		return "its configuration cannot be checked: " + reason(cmp.Or(err, err1, err2))
-	case !bytes.Equal(enableAllLoggers(logging), enableAllLoggers(b.logging)):
+	case !sameLoggingForGate(logging, b.logging):
 		return "it runs with a different logging.json"
 	}
 	for _, option := range gateOptions {
@@ -99,12 +99,6 @@ func (u *Updater) settingsBehind(ini []byte) node.Settings {
 		return s
 	}
 	return u.Settings
-}
-
-// enableAllLoggers normalizes logging.json to ignore a disabled default logger, which older managers allowed. The
-// gate's loggers were always enabled.
-func enableAllLoggers(logging []byte) []byte {
-	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
 
 // gateOptions are the options that the gate and production control rely on. Signing keys are omitted: they are checked

@@ -53,6 +53,42 @@ func TestASuccessorKeepsTheNodeAsItFindsIt(t *testing.T) {
 	}
 }
 
+func TestASuccessorTrustsANodeWhoseDefaultLoggerIsSilent(t *testing.T) {
+	const defaultLogger = `"name": "default",
+   "level": "info",
+   "enabled": true,
+   "additivity": false,
+   "appenders": [
+    "stderr"
+   ]`
+	for name, c := range map[string]struct {
+		from, to string
+		trusted  bool
+	}{
+		"silent":          {defaultLogger, `"name": "default", "level": "off", "enabled": false, "appenders": []`, true},
+		"on stdout":       {defaultLogger, `"name": "default", "level": "info", "appenders": ["stdout"]`, false},
+		"a quieter gate":  {`"debug"`, `"info"`, false},
+		"another stream":  {`"std_error"`, `"std_out"`, false},
+		"an invalid file": {defaultLogger, `"name"`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			u := noderig.Must[*Updater](t)(r.openHome())
+			runs := noderig.Must[builtFiles](t)(u.adopted.build(u.Settings, version{}))
+			logging := strings.Replace(string(runs.logging), c.from, c.to, 1)
+			if logging == string(runs.logging) {
+				t.Fatalf("got %s, want it to contain %s", logging, c.from)
+			}
+			files.Write(t, filepath.Join(files.Mkdir(t, r.Cfg.Node.ConfigDir), "config.ini"), runs.Text)
+			files.Write(t, filepath.Join(r.Cfg.Node.ConfigDir, "logging.json"), logging)
+			distrust := u.Adopt(t.Context(), node.Kept{StartedWith: func(_, _ []byte) bool { return false }})
+			if (distrust == "") != c.trusted {
+				t.Errorf("got the distrust %q, want the node trusted: %t", distrust, c.trusted)
+			}
+		})
+	}
+}
+
 // killedProgram returns a program that is killed before it answers.
 func killedProgram(t *testing.T) node.Program {
 	t.Helper()
