@@ -143,12 +143,38 @@ func (l *planner) fire(j fsm.Job) decision {
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
 		return decision{}
+	case l.isAheadOfChain(j):
+		reason := fmt.Sprintf("it has reached block %d, but the chain is back at block %d", reachedBlock(j), l.head)
+		return decision{waitReason: reason, stuck: true}
 	case when.After != 0, when == fsm.JobSchedule{} && j.Spec.HasRange():
 		return l.fireAfterLast(j)
 	case j.Due != 0:
 		return l.fireWhenDue(j)
 	}
 	return decision{}
+}
+
+// maxRollback is how many blocks a job can be ahead of the chain before that is a problem: ten minutes' worth. Forks and
+// late reports stay well below it.
+const maxRollback = 1200
+
+// isAheadOfChain reports whether a job waits for blocks that it has already seen, because the chain was rolled back or
+// replaced. Only an operator can decide whether it may run for them again.
+func (l *planner) isAheadOfChain(j fsm.Job) bool {
+	return l.head != 0 && reachedBlock(j) > int64(l.head)+maxRollback
+}
+
+// reachedBlock returns the highest block that a job's range or its every_blocks has passed, or 0.
+func reachedBlock(j fsm.Job) int64 {
+	var reached int64
+	if j.Spec.When.Blocks != 0 {
+		reached = j.Fired
+	}
+	hasBegun := j.Cursor >= j.Spec.Range.From // a range may start in the future
+	if j.Spec.HasRange() && hasBegun {
+		reached = max(reached, int64(j.Cursor))
+	}
+	return reached
 }
 
 // followedBlock returns the block containing the result of the job that this one follows, or 0.

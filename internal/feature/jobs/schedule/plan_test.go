@@ -186,6 +186,48 @@ func TestByBlocks(t *testing.T) {
 	}
 }
 
+func TestAJobThatIsAheadOfTheChainIsStuck(t *testing.T) {
+	const reached = 5000
+	everyBlocks := fsm.JobSchedule{Blocks: reached - 50} // the bench begins at block 50
+	byRange := func(from uint32) func(*fsm.JobSpec) {
+		return func(s *fsm.JobSpec) { s.Range = fsm.RangeSpec{From: from, Piece: reached, Parallel: 1} }
+	}
+	for name, c := range map[string]struct {
+		when      fsm.JobSchedule
+		change    func(*fsm.JobSpec)
+		on        string // who runs it at the block reached
+		backTo    uint32
+		wantStuck bool
+	}{
+		"every_blocks":          {everyBlocks, func(*fsm.JobSpec) {}, "b", 100, true},
+		"a short rollback":      {everyBlocks, func(*fsm.JobSpec) {}, "b", reached - 300, false},
+		"at_block":              {fsm.JobSchedule{AtBlock: reached}, func(*fsm.JobSpec) {}, "b", 100, false},
+		"a range":               {fsm.JobSchedule{}, byRange(1), "b", 100, true},
+		"a range in the future": {fsm.JobSchedule{}, byRange(2 * reached), "", 100, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, c.when, c.change)
+			moveTo := func(block uint32) {
+				b.report(func(_ string, p *health.Peer) {
+					p.Report.Head.Num = block
+					p.Report.LIB = block
+				})
+			}
+			moveTo(reached)
+			b.expect(time.Second, c.on)
+			if c.on != "" {
+				b.end(fsm.EndFinal)
+			}
+			moveTo(c.backTo)
+			b.expect(time.Minute, "")
+			got := Explain(b.state, b.job(), b.peers, b.now)
+			if got.Stuck != c.wantStuck || strings.Contains(got.Waits, "reached block 5000") != c.wantStuck {
+				t.Errorf("got %+v, want stuck at block 5000: %t", got, c.wantStuck)
+			}
+		})
+	}
+}
+
 func TestRetriesAndAfter(t *testing.T) {
 	b := newBench(t, fsm.JobSchedule{After: 3_600_000}, func(s *fsm.JobSpec) { s.Retries = 1 })
 	b.expect(0, "b")
