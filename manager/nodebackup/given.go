@@ -117,7 +117,7 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	}}
 	path, err := t.run(ctx, unpack)
 	u.last.needed = t.needed
-	_, onDisk := errors.AsType[*fs.PathError](err)
+	onDisk := isFileError(err)
 	localFault := onDisk || errors.Is(err, errNoRoom)
 	if err != nil && t.in != nil && ctx.Err() == nil && !localFault {
 		err = defectError{err}
@@ -134,6 +134,13 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 		u.last.defects++
 	}
 	return cmp.Or(err, os.RemoveAll(dir))
+}
+
+// isFileError reports whether an operation on a local file failed.
+func isFileError(err error) bool {
+	_, onePath := errors.AsType[*fs.PathError](err)
+	_, twoPaths := errors.AsType[*os.LinkError](err)
+	return onePath || twoPaths
 }
 
 // progress logs each step, and its progress once a minute.

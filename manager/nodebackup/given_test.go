@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -359,6 +360,22 @@ func TestADefectIsNotDownloadedForever(t *testing.T) {
 				t.Errorf("after a correction: got %v, want no error", err)
 			}
 		})
+	}
+}
+
+func TestAFailedRenameIsNoDefectOfTheDownload(t *testing.T) {
+	t.Parallel()
+	good := snapshotWith(noise(1000))
+	url := serving(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(good) })
+	b := config.Bootstrap{Snapshot: url, SHA256: sumOf(good)}
+	r := fetcher(t, 1<<30)
+	r.rename = func(from, to string) error { return &os.LinkError{Op: "rename", Old: from, New: to, Err: syscall.EIO} }
+	if _, err := r.starter.unpacker.chainSnapshot(t.Context(), b); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("got %v, want the disk's error", err)
+	}
+	r.rename = os.Rename
+	if _, err := r.starter.unpacker.chainSnapshot(t.Context(), b); err != nil {
+		t.Errorf("with a good disk: got %v, want no error", err)
 	}
 }
 
