@@ -72,6 +72,19 @@ func TestAnEmptyRecordOfTheChainSetsNoSnapshotAside(t *testing.T) {
 	}
 }
 
+func TestAnUnreadableRecordOfTheChainSetsNoSnapshotAside(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	newer := fmt.Sprintf("snapshots/snapshot-%08x%056d.bin", 50, 0)
+	d.put(fmt.Sprintf("snapshots/local/snapshot-%08x%056d.bin", 5, 0), "older")
+	d.put(newer, "newer")
+	d.must(os.Symlink("chain", d.paths.Data("snapshots/local/chain"))) // a loop, which not even root can read
+	d.must(d.data.KeepSnapshot(d.paths.Data(newer), "ours"))
+	if got, chain := d.paths.LocalSnapshots(), d.paths.SnapshotChain(); len(got) != 2 || chain != "ours" {
+		t.Errorf("got %v of the chain %q, want two snapshots of ours", got, chain)
+	}
+}
+
 // TestLocalSnapshots: the configured number is kept, and nodeos' own folder is left alone.
 func TestLocalSnapshots(t *testing.T) {
 	t.Parallel()

@@ -172,18 +172,21 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 		return err
 	}
 	known, err := os.ReadFile(filepath.Join(dir, chainFile))
-	if err == nil && len(known) == 0 { // earlier releases did not sync it; it says nothing about the snapshots' chain
+	recorded := !errors.Is(err, fs.ErrNotExist)
+	// A record that is unreadable says nothing about the snapshots' chain. Nor does an empty one, which earlier releases
+	// could leave.
+	if recorded && (err != nil || len(known) == 0) {
 		known = []byte(chainID)
 		if err := durable.Write(filepath.Join(dir, chainFile), known); err != nil {
 			return err
 		}
 	}
-	if err != nil || string(known) != chainID {
+	if !recorded || string(known) != chainID {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
 		var foreign []string
-		if err == nil && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
+		if recorded && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
 			foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
 		}
 		for _, f := range m.paths.LocalSnapshots() {
