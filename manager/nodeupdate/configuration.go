@@ -292,7 +292,7 @@ func (c *configs) put(conf configuration) (string, error) {
 	if _, err := c.get(hash); err == nil {
 		return hash, nil
 	}
-	if err := durable.Write(c.path(hash), conf.encode()); err != nil {
+	if err := durable.Write(c.path(hash), encodeStored(conf)); err != nil {
 		return "", fmt.Errorf("configurations: %w", err)
 	}
 	return hash, nil
@@ -309,7 +309,8 @@ func (c *configs) get(hash string) (conf configuration, err error) {
 	case err != nil:
 		return conf, fmt.Errorf("configuration %s: %w", hash, err)
 	}
-	if json.Unmarshal(text, &conf) != nil || conf.hash() != hash {
+	conf, err = decodeStored(text)
+	if err != nil || conf.hash() != hash {
 		return conf, fmt.Errorf("configuration %s: the file is damaged: %w", hash, errNoConfig)
 	}
 	return conf, nil

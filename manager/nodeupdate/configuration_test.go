@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"roundtable/test/noderig"
 	"strconv"
 	"testing"
@@ -122,6 +123,28 @@ func TestALatin1ValueKeepsTheHashThatReleasesGaveIt(t *testing.T) {
 	const want = "e777423ea22317d0"
 	c := configuration{Template: "agent-name = Caf\xe9\n"}
 	if got := c.hash(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAStoredConfigurationKeepsBytesThatAreNotUTF8(t *testing.T) {
+	for name, want := range map[string]configuration{
+		"Latin-1":         {Template: "agent-name = Caf\xe9\n"},
+		"mixed encodings": {Template: "agent-name = Caf\xe9 ☕\n", Overlay: "p2p-peer-address = bücher.example:9876\n"},
+		"in logging.json": {Template: "agent-name = Café\n", Logging: "{\"host\": \"caf\xe9\"}"},
+	} {
+		stored := configs{dir: t.TempDir()}
+		hash := noderig.Must[string](t)(stored.put(want))
+		got, err := stored.get(hash)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %#v and %v, want %#v", name, got, err, want)
+		}
+	}
+}
+
+func TestALatin1CommentIsStoredAsEarlierReleasesReadIt(t *testing.T) {
+	c := configuration{Template: "# Caf\xe9\nagent-name = Café\n"}
+	if got, want := string(encodeStored(c)), string(c.encode()); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
