@@ -73,6 +73,8 @@ func BackupExpiry(b wire.Backup, now time.Time) string {
 		return "at the next sweep"
 	case b.Pinned:
 		return "never"
+	case b.State == fsm.BackupDamaged:
+		return "never while damaged"
 	case b.Expires != "":
 		return Relative(b.Expires, now)
 	}
