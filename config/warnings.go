@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/s3params"
 	"roundtable/internal/lib/userpath"
 )
 
@@ -26,6 +27,9 @@ func (c *Config) Warnings() error {
 	}
 	if c.Manager.Reader {
 		c.checkReaderFolder(&found, userpath.NamedInside)
+		if err := s3params.Check(c.Reader.Store); err != nil {
+			found.add(c, "reader.store", "correct this parameter: the store cannot be opened with it", "%v", err)
+		}
 	}
 	c.warnOfRepositories(&found)
 	if strings.Contains(c.Bootstrap.Genesis, "://") {
