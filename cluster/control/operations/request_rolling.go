@@ -132,6 +132,7 @@ const resolveTimeout = 5 * time.Second
 // member relies on its own source.
 func (m *Coordinator) resolveChecksum(ctx context.Context, u fsm.Upgrade) string {
 	if m.updater == nil {
+		m.log.Warn("a witness cannot look up a checksum: each member relies on its own source", "version", u.Tag)
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
