@@ -40,7 +40,7 @@ func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 
 // planBinding returns the command that binds the cluster to own, the local node's chain; nil for none. An existing
 // binding is replaced only before the first lease or if it is to nodeos' default chain. All nodes must also agree,
-// because an absent member may be the one with the right data.
+// because an absent member may be the one with the right data. A mistyped id is always corrected.
 func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {
 	bound := s.Cluster.ChainID
 	switch {
@@ -50,6 +50,8 @@ func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder 
 		want := s.Cluster.Version1()
 		want.ChainID = own
 		return fsm.SetCluster{Cluster: want}
+	case isMistyped(bound, own): // only a member with a node on that chain could have refused it
+		return rebind(s, own)
 	case bound == "" || own == defaultChain || (s.Lease.Epoch > 0 && bound != defaultChain):
 		return nil
 	}
@@ -58,11 +60,22 @@ func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder 
 			return nil
 		}
 	}
-	change := fsm.PatchCluster{ChainID: &own}
+	return rebind(s, own)
+}
+
+// rebind returns the command that changes the cluster's chain, or nil if a member could not read it.
+func rebind(s *fsm.State, id string) fsm.Command {
+	change := fsm.PatchCluster{ChainID: &id}
 	if s.Understood(change) != nil {
 		return nil
 	}
 	return change
+}
+
+// isMistyped reports whether id begins like own, the local node's chain id, but ends differently. The members' reports
+// are too short to show such a typo.
+func isMistyped(id, own string) bool {
+	return id != own && len(own) >= chainDigits && strings.HasPrefix(id, own[:chainDigits])
 }
 
 // onChain reports whether a live member's node is known to be on a chain.
@@ -90,10 +103,9 @@ func wrongChainReason(s *fsm.State, reported string) string {
 		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
 }
 
-// checkChainDigits refuses an operator's chain id that begins like own, the local node's, but ends differently. The
-// members' reports are too short to show such a typo.
+// checkChainDigits refuses an operator's chain id that is a mistyped copy of own, the local node's.
 func checkChainDigits(id, own string) error {
-	if id == own || len(own) < chainDigits || !strings.HasPrefix(id, own[:chainDigits]) {
+	if !isMistyped(id, own) {
 		return nil
 	}
 	return Refuse(fsm.ErrConfig, "that chain id begins like the one of this member's node, but ends differently",

@@ -36,6 +36,7 @@ func TestChainIsCorrected(t *testing.T) {
 			putOnChain(p, firstChain, "c")
 		}},
 		{name: "a member is away", bound: firstChain, change: func(_ *fsm.State, p map[string]health.Peer) { delete(p, "c") }},
+		{name: "a typo at the end", bound: secondChain[:63] + "0", leased: true, moves: true},
 		{name: "a witness has no say", bound: firstChain, moves: true, change: func(s *fsm.State, p map[string]health.Peer) {
 			s.Members["c"] = fsm.Member{ID: "c", Witness: true, EntryVersion: fsm.EntryVersion}
 			delete(p, "c")
