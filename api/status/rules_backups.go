@@ -11,6 +11,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jobs/schedule"
 )
 
 // planGrace is how late a plan may start without an alert. A blackout or another operation can delay it.
@@ -123,6 +124,10 @@ func (s *Snapshot) checkPlans(alerts *Alerts, reported []uint64) {
 		case failed(o) && !slices.Contains(reported, o.ID):
 			alerts.Add(wire.AlertPlanFailed, "the last run of plan %s failed", id).Detail(": %s", o.Reason).
 				Subject(id).Since(o.Ended).Hint("roundtable operations %d", o.ID)
+		case p.Blocks != 0 && schedule.AheadOfChain(p.FiredAt, s.syncedHead()):
+			alerts.Add(wire.AlertPlanLate, "plan %s is ahead of the chain", id).
+				Detail(": it has reached block %d, but the chain is back at block %d", p.FiredAt, s.syncedHead()).
+				Subject(id).Hint("roundtable plan show %s", id)
 		case p.Due != 0 && s.age(p.Due) > planGrace && o.Outcome != fsm.Running:
 			alerts.Add(wire.AlertPlanLate, "plan %s was due at %s and has not started", id, timeText(p.Due)).
 				optionalDetail(": ", cmp.Or(operations.ExplainPlan(s.State, s.Peers, s.Now, p), p.Why)).
@@ -132,4 +137,10 @@ func (s *Snapshot) checkPlans(alerts *Alerts, reported []uint64) {
 				Subject(id).Hint("roundtable plan run %s", id)
 		}
 	}
+}
+
+// syncedHead returns the highest head block of the synced nodes, or 0 if there is none.
+func (s *Snapshot) syncedHead() uint32 {
+	head, _ := schedule.Head(s.State, s.Peers, s.Now)
+	return head
 }

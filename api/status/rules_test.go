@@ -539,6 +539,18 @@ func TestCatalogueAlerts(t *testing.T) {
 	f.want("warning catalogue_full*no backup can be made, and these plans are waiting: hourly; unpin")
 }
 
+func TestAPlanThatIsAheadOfTheChainIsLate(t *testing.T) {
+	f := newFixture(t, BackupRule()) // the head is block 1000
+	plan := fsm.Plan{ID: "tidy", Name: fsm.KindSweep, Blocks: 500, FiredAt: 1500, DueBlock: 2000}
+	f.State.Plans = map[string]fsm.Plan{plan.ID: plan}
+	f.want()
+
+	plan.FiredAt = 5000
+	plan.DueBlock = 5500
+	f.State.Plans[plan.ID] = plan
+	f.want("warning plan_late*is ahead of the chain: it has reached block 5000, but the chain is back at block 1000")
+}
+
 func TestBackupFailureOutlivesItsCatalogueEntry(t *testing.T) {
 	s := fsm.New()
 	s.Backups = map[string]fsm.Backup{

@@ -143,7 +143,7 @@ func (l *planner) fire(j fsm.Job) decision {
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
 		return decision{}
-	case l.isAheadOfChain(j):
+	case AheadOfChain(reachedBlock(j), l.head):
 		reason := fmt.Sprintf("it has reached block %d, but the chain is back at block %d", reachedBlock(j), l.head)
 		return decision{waitReason: reason, stuck: true}
 	case when.After != 0, when == fsm.JobSchedule{} && j.Spec.HasRange():
@@ -154,14 +154,14 @@ func (l *planner) fire(j fsm.Job) decision {
 	return decision{}
 }
 
-// maxRollback is how many blocks a job can be ahead of the chain before that is a problem: ten minutes' worth. Forks and
-// late reports stay well below it.
+// maxRollback is how many blocks a schedule can be ahead of the chain before that is a problem: ten minutes' worth.
+// Forks and late reports stay well below it.
 const maxRollback = 1200
 
-// isAheadOfChain reports whether a job waits for blocks that it has already seen, because the chain was rolled back or
-// replaced. Only an operator can decide whether it may run for them again.
-func (l *planner) isAheadOfChain(j fsm.Job) bool {
-	return l.head != 0 && reachedBlock(j) > int64(l.head)+maxRollback
+// AheadOfChain reports whether a job or a plan that has reached a block must now wait for it again, because the chain
+// was rolled back or replaced. Only an operator can decide whether it may run twice. head is 0 if it is unknown.
+func AheadOfChain(reached int64, head uint32) bool {
+	return head != 0 && reached > int64(head)+maxRollback
 }
 
 // reachedBlock returns the highest block that a job's range or its every_blocks has passed, or 0.

@@ -228,6 +228,33 @@ func TestAJobThatIsAheadOfTheChainIsStuck(t *testing.T) {
 	}
 }
 
+// This is the advice of the alert job_overdue.
+func TestAJobThatIsAheadOfTheChainCanBeMovedBack(t *testing.T) {
+	byBlocks := fsm.JobSchedule{Blocks: 10}
+	b := newBench(t, byBlocks)
+	j := b.job()
+	j.Fired = 5000
+	j.Due = 5010
+	b.state.Jobs["j"] = j
+	b.report(func(_ string, p *health.Peer) { p.Report.Head.Num = 100 })
+	if d := b.settle(); !d.stuck {
+		t.Fatalf("got %+v, want the job to be stuck", d)
+	}
+	for i, when := range []fsm.JobSchedule{everyMinute, byBlocks} {
+		j.Spec.When = when
+		first, err := FirstDue(j.Spec, b.now, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := fsm.JobFile{Digest: fmt.Sprint("edit ", i), Modified: int64(i + 1)}
+		for _, id := range b.state.MemberIDs() {
+			b.apply(id, fsm.PutJob{Spec: j.Spec, Due: first, File: &file})
+		}
+	}
+	b.report(func(_ string, p *health.Peer) { p.Report.Head.Num = 110 })
+	b.expect(time.Second, "b")
+}
+
 func TestRetriesAndAfter(t *testing.T) {
 	b := newBench(t, fsm.JobSchedule{After: 3_600_000}, func(s *fsm.JobSpec) { s.Retries = 1 })
 	b.expect(0, "b")
