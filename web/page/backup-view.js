@@ -15,6 +15,7 @@ const stateOf = b => ({
 function expiry(b) {
   if (b.state === 'expired' || b.state === 'failed') return 'the next sweep deletes it'
   if (b.pinned) return 'never, because it is pinned'
+  if (b.state === 'damaged') return 'never while it is damaged'
   return b.expires ? formatWhen(b.expires) : "by the repository's retention rules"
 }
 
