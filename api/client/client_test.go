@@ -98,6 +98,14 @@ func localClient(t *testing.T) (c *Client, n *network, socket string) {
 	return c, n, socket
 }
 
+func TestANodeCommandHasNoAlternatives(t *testing.T) {
+	c, _, _ := localClient(t)
+	_, err := c.Do(t.Context(), "POST", "/v1/maintenance", nil)
+	if e, ok := errors.AsType[*UnreachableError](err); !ok || len(e.Alternatives) > 0 {
+		t.Errorf("got %#v, want an unreachable manager and no other member", err)
+	}
+}
+
 func TestLocalManagerDown(t *testing.T) {
 	c, n, _ := localClient(t)
 	_, err := c.TakeOver(t.Context())

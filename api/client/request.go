@@ -168,7 +168,7 @@ func (c *Client) send(ctx context.Context, r *request) (*Response, error) {
 	}
 	local, peers := c.savedPeers()
 	switch {
-	case len(peers) == 0:
+	case len(peers) == 0, r.isNodeCommand():
 		return nil, err
 	case r.isChange():
 		unreachable.Member, unreachable.Alternatives = local.Member, serversOf(peers)
