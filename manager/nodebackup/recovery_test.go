@@ -2,9 +2,11 @@ package nodebackup
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -14,6 +16,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/node"
+	"roundtable/test/files"
 	"roundtable/test/noderig"
 	"roundtable/test/poll"
 )
@@ -168,6 +171,23 @@ func TestASnapshotOfAnotherChainIsSkipped(t *testing.T) {
 		if got := r.runner.Restorable(); got != want {
 			t.Errorf("in a cluster of chain %s: got restorable %t, want %t", chain, got, want)
 		}
+	}
+}
+
+func TestASnapshotOfAnotherChainIsSetAsideWithoutARecord(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	r.head(2)
+	r.makeLocalSnapshot()
+	paths := r.runner.paths
+	files.Write(t, filepath.Join(paths.LocalFolder(), "chain"), "")
+	name := fmt.Sprintf("snapshot-%08x%056d.bin", 50, 0)
+	newer := files.Write(t, filepath.Join(paths.Layout().Snapshots, name), "newer")
+	if err := r.runner.data.KeepSnapshot(newer, strings.Repeat("ab", 32)); err != nil {
+		t.Fatal(err)
+	}
+	if got := paths.LocalSnapshots(); len(got) != 1 || filepath.Base(got[0].Path) != name {
+		t.Errorf("got %v, want only %s", got, name)
 	}
 }
 

@@ -171,35 +171,8 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 	if err := m.sync(path); err != nil { // nodeos does not, and a local snapshot must never be incomplete
 		return err
 	}
-	known, err := os.ReadFile(filepath.Join(dir, chainFile))
-	recorded := !errors.Is(err, fs.ErrNotExist)
-	// A record that is unreadable says nothing about the snapshots' chain. Nor does an empty one, which earlier releases
-	// could leave.
-	if recorded && (err != nil || len(known) == 0) {
-		known = []byte(chainID)
-		if err := durable.Write(filepath.Join(dir, chainFile), known); err != nil {
-			return err
-		}
-	}
-	if !recorded || string(known) != chainID {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
-		}
-		var foreign []string
-		if recorded && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
-			foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
-		}
-		for _, f := range m.paths.LocalSnapshots() {
-			if filepath.Base(f.Path) != filepath.Base(path) {
-				foreign = append(foreign, filepath.Base(f.Path))
-			}
-		}
-		if err := m.setAside(dir, foreign, filepath.Join(dir, innerAsideFolder, m.asideName(suffixFound))); err != nil {
-			return err
-		}
-		if err := durable.Write(filepath.Join(dir, chainFile), []byte(chainID)); err != nil {
-			return err
-		}
+	if err := m.claimLocalFolder(chainID, filepath.Base(path)); err != nil {
+		return err
 	}
 	to := filepath.Join(dir, filepath.Base(path))
 	if err := os.Link(nodedirs.Resolve(path), to); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -245,4 +218,35 @@ func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error
 		}
 	}
 	return link, nil
+}
+
+// claimLocalFolder records the chain of the local snapshots, after setting aside those of another chain. newName is the
+// file name of a snapshot that is known to be of this chain.
+func (m *Mover) claimLocalFolder(chainID, newName string) error {
+	dir := m.paths.LocalFolder()
+	known, err := os.ReadFile(filepath.Join(dir, chainFile))
+	if err == nil && string(known) == chainID {
+		return nil
+	}
+	recorded := !errors.Is(err, fs.ErrNotExist)
+	// An unreadable record says nothing about the chain. Nor does an empty one, which earlier releases could leave.
+	unknown := recorded && (err != nil || len(known) == 0)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	var foreign []string
+	if recorded && !unknown && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
+		foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
+	}
+	for _, f := range m.paths.LocalSnapshots() {
+		name := filepath.Base(f.Path)
+		mayBeOurs := unknown && !snapshotfile.OfOtherChain(f.Path, chainID)
+		if name != newName && !mayBeOurs {
+			foreign = append(foreign, name)
+		}
+	}
+	if err := m.setAside(dir, foreign, filepath.Join(dir, innerAsideFolder, m.asideName(suffixFound))); err != nil {
+		return err
+	}
+	return durable.Write(filepath.Join(dir, chainFile), []byte(chainID))
 }
