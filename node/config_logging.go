@@ -63,8 +63,8 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 
 // newLogging merges an operator's logging.json with the manager's. level applies to producer_plugin.
 //
-// A manager that takes over a running node compares its logging.json with this output, byte for byte. So any change,
-// even spelling out a default such as "flush", would stop nodes from signing after a reload between releases.
+// A manager that takes over a running node compares its logging.json with this output; earlier releases do so byte for
+// byte. So even spelling out a default such as "flush" would stop nodes from signing after a reload between releases.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},
