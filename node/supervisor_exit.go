@@ -177,7 +177,7 @@ var hints = map[Cause]string{
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
 	CauseTornHistory:    "the state history ends before the state's block: rebuild the state from a snapshot that the history covers",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot (roundtable backup restore --snapshot)",
-	CauseReplayRefused:  "blocks.log does not begin at block 1: restore a chain snapshot (roundtable backup restore --snapshot)",
+	CauseReplayRefused:  "blocks.log is missing or does not begin at block 1: restore a chain snapshot (roundtable backup restore --snapshot)",
 	CauseBadSnapshot:    "the snapshot is missing, damaged, or of a version that this nodeos cannot read: use another one",
 	CauseGenesis:        "remove --genesis-json, or supply this chain's genesis file",
 	CauseSafetyFile:     "finalizers/safety.dat is damaged; never copy one from another machine, ask before removing it",
