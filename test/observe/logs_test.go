@@ -269,6 +269,7 @@ var blockLine = regexp.MustCompile(`^(Produced|Received) block `)
 // busy machine the raft group may have problems meanwhile, but not one line per slot.
 func (b *sandbox) quiet(t *testing.T, slots uint64) {
 	t.Helper()
+	began := time.Now()
 	at := b.mark()
 	box.AwaitSlot(drill.SlotNow() + slots)
 	for id, list := range b.logs(at.lines) {
@@ -276,6 +277,7 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 		for _, l := range list {
 			switch {
 			case l.level == "DEBUG":
+			case l.part == "nodeos" && l.period(t, 0).To.Before(began): // it was held back in case more lines follow
 			case l.part == "nodeos" && blockLine.MatchString(l.msg):
 			case l.part == "raft" || l.part == "cluster" || l.part == "gossip":
 				troubles = append(troubles, l.period(t, 0))
