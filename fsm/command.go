@@ -10,7 +10,7 @@ import (
 
 // EntryVersion is the highest entry version that this binary understands. An entry is written with the lowest version
 // that can encode it (docs/design/cluster.md).
-const EntryVersion = 12
+const EntryVersion = 13
 
 // MinEntryVersion is the lowest entry version that a member must understand. The leader refuses to register older
 // members. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand
