@@ -18,7 +18,7 @@ func (l *Log) ConfigFiles() []wire.SupportFile {
 	}
 	text, err := secrets.ReadWhole(nodeConfigFile(c))
 	return append(files,
-		l.file("nodeos-args.txt", listOptions(nodeargs.Parse(c.Node.Args).Settings()), nil),
+		l.file("nodeos-args.txt", nodeargs.PublicINI(nodeargs.Parse(c.Node.Args).Settings()), nil),
 		l.optionsFile("config.ini", text, err))
 }
 
@@ -27,7 +27,7 @@ func (l *Log) optionsFile(name, text string, err error) wire.SupportFile {
 	if err == nil {
 		settings, err = nodeargs.ParseINI(text)
 	}
-	return l.file(name, listOptions(settings), err)
+	return l.file(name, nodeargs.PublicINI(settings), err)
 }
 
 func (l *Log) file(name, text string, err error) wire.SupportFile {

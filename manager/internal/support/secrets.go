@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"roundtable/config"
@@ -49,7 +50,7 @@ func secretsOf(c *config.Config) []string {
 		}
 	}
 	for _, s := range settings {
-		if nodeargs.MayBeSecret(s.Key) && !isPlain(s) {
+		if _, err := strconv.Atoi(s.Value); err != nil && nodeargs.MayBeSecret(s.Key) && !s.IsHarmless() { // hiding a number would garble the log
 			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
 		}
 	}
