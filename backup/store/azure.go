@@ -30,11 +30,7 @@ func openAzure(u *url.URL, prefix string, env *environment, o Options) (driver, 
 	if err != nil {
 		return nil, err
 	}
-	c := &cloud{remote: azureBucket{client, u.Host}, prefix: prefix, transport: rt}
-	if account := u.Query().Get("storage_account"); account != "" && !isInAccount(client.URL(), account) {
-		c.overridden = []string{"storage_account (the connection string takes precedence)"}
-	}
-	return c, nil
+	return &cloud{remote: azureBucket{client, u.Host}, prefix: prefix, transport: rt}, nil
 }
 
 type azureBucket struct {

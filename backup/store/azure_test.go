@@ -179,15 +179,16 @@ func TestAzureWithDirectoriesAndACreateOnlySignature(t *testing.T) {
 	}
 }
 
-func TestAConnectionStringThatOverridesTheAccountIsReported(t *testing.T) {
+func TestAConnectionStringMustAgreeWithTheURL(t *testing.T) {
 	offline(t)
-	o := Options{Env: []string{
-		"AZURE_STORAGE_CONNECTION_STRING=AccountName=account;BlobEndpoint=http://127.0.0.1:1/account;AccountKey=" + azureKey,
-	}}
-	for account, want := range map[string]bool{"account": false, "other": true} {
-		unused := open(t, "azblob://kept?storage_account="+account, o).Unused()
-		if got := strings.Contains(fmt.Sprint(unused), "storage_account"); got != want {
-			t.Errorf("%s: got %q without effect, want storage_account among them: %v", account, unused, want)
+	t.Setenv("AZURE_STORAGE_CONNECTION_STRING", "AccountName=account;BlobEndpoint=http://127.0.0.1:1/account;AccountKey="+azureKey)
+	for query, want := range map[string]Code{
+		"": "", "storage_account=account&domain=127.0.0.1:1&protocol=http": "",
+		"storage_account=other": BadURL, "domain=127.0.0.1:2": BadURL, "protocol=https": BadURL,
+	} {
+		_, err := Open(t.Context(), "azblob://kept?"+query, Options{}) // sends no request
+		if got := CodeOf(err); got != want {
+			t.Errorf("%s: got %v, want the code %q", query, err, string(want))
 		}
 	}
 }

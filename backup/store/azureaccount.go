@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -87,7 +88,7 @@ func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Cli
 	key := secret("AZURE_STORAGE_KEY")
 	sas := secret("AZURE_STORAGE_SAS_TOKEN")
 	if key == "" && sas == "" && connection != "" {
-		return container.NewClientFromConnectionString(connection, u.Host, options)
+		return azureConnect(u, connection, options)
 	}
 	if account.name == "" {
 		return nil, problem(Credentials, errors.New("no storage account is set: add storage_account=... to the URL, "+
@@ -119,10 +120,35 @@ func azureContainer(u *url.URL, env *environment, rt *transport) (*container.Cli
 	return container.NewClient(containerURL, identity, options)
 }
 
-// isInAccount reports whether a container's URL names the account, in its host or in its path.
-func isInAccount(containerURL, account string) bool {
-	u, err := url.Parse(containerURL)
-	return err == nil && (strings.HasPrefix(u.Host, account+".") || strings.HasPrefix(u.Path, "/"+account+"/"))
+// azureConnect returns a client for a connection string. The string has an address of its own, and may be meant for
+// another tool, so it is refused if it contradicts the URL.
+func azureConnect(u *url.URL, connection string, options *container.ClientOptions) (*container.Client, error) {
+	client, err := container.NewClientFromConnectionString(connection, u.Host, options)
+	if err != nil {
+		return nil, err
+	}
+	address, err := url.Parse(client.URL())
+	if err != nil {
+		return nil, problem(BadEnv, errors.New("the connection string has no valid address"), "")
+	}
+	q := u.Query()
+	account := q.Get("storage_account")
+	inAccount := strings.HasPrefix(address.Host, account+".") || strings.HasPrefix(address.Path, "/"+account+"/")
+	namesAccount := slices.Contains(strings.Split(connection, ";"), "AccountName="+account) // for a custom domain
+	agrees := map[string]bool{
+		"storage_account": inAccount || namesAccount,
+		"domain":          strings.HasSuffix("."+address.Host, "."+q.Get("domain")),
+		"protocol":        address.Scheme == q.Get("protocol"),
+	}
+	for _, name := range slices.Sorted(maps.Keys(agrees)) {
+		if q.Get(name) != "" && !agrees[name] {
+			return nil, &Problem{
+				Code: BadURL, Err: fmt.Errorf("the connection string is for another %s than the URL", name),
+				Hint: "put the credentials for this URL into env_file, or remove " + name + " from the URL",
+			}
+		}
+	}
+	return client, nil
 }
 
 // azurePrincipal signs in as the principal specified in Options.Env.

@@ -34,7 +34,7 @@ var _ backup.Store = (*Bucket)(nil)
 // String returns the store's URL without secrets.
 func (b *Bucket) String() string { return b.url }
 
-// Unused returns the names in Options.Env, and the URL parameters, that have no effect on this store.
+// Unused returns the names in Options.Env that have no effect on this store.
 func (b *Bucket) Unused() []string { return b.unused }
 
 // withUnused adds the unused variables to a hint, if they may have caused the problem.

@@ -32,8 +32,6 @@ type cloud struct {
 	remote
 	prefix    string
 	transport *transport
-
-	overridden []string // URL parameters that have no effect
 }
 
 func (c *cloud) put(ctx context.Context, name string, body []byte) error {

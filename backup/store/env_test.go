@@ -251,3 +251,49 @@ func TestUnused(t *testing.T) {
 		t.Errorf("for a folder: %v", b.Unused())
 	}
 }
+
+func TestARepositorysEndpointWinsOverTheHosts(t *testing.T) {
+	for _, setting := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_CONFIG_FILE"} {
+		for _, place := range []string{"URL", "env_file"} {
+			t.Run(setting+" against the "+place, func(t *testing.T) {
+				dir := offline(t)
+				ours := &s3Mock{conditions: true}
+				other := &s3Mock{conditions: true}
+				address, ourEndpoint := splitEndpoint(t, ours.url(t, "bucket"))
+				_, value := splitEndpoint(t, other.url(t, "bucket"))
+				if setting == "AWS_CONFIG_FILE" {
+					value = writeFile(t, filepath.Join(dir, "config"),
+						"[default]\nservices = host\n[services host]\ns3 =\n  endpoint_url = "+value+"\n")
+				}
+				t.Setenv(setting, value)
+				o := Options{Patience: -1}
+				if place == "URL" {
+					address += "&endpoint=" + ourEndpoint
+				} else {
+					o.Env = []string{"AWS_ENDPOINT_URL=" + ourEndpoint}
+				}
+				if err := open(t, address, o).Put(t.Context(), "packs/one", []byte("x")); err != nil {
+					t.Fatal(err)
+				}
+				if len(ours.objects["packs/one"]) != 1 || len(other.objects) != 0 {
+					t.Errorf("our store has %d objects and the other %d, want the object only in ours",
+						len(ours.objects), len(other.objects))
+				}
+			})
+		}
+	}
+}
+
+// splitEndpoint takes the endpoint out of a store's URL.
+func splitEndpoint(t *testing.T, raw string) (rest, endpoint string) {
+	t.Helper()
+	u, err := url.Parse(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := u.Query()
+	endpoint = q.Get("endpoint")
+	q.Del("endpoint")
+	u.RawQuery = q.Encode()
+	return u.String(), endpoint
+}

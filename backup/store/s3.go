@@ -45,10 +45,10 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 	if err != nil {
 		return nil, err
 	}
-	if endpoint != "" {
-		cfg.BaseEndpoint = aws.String(endpoint)
-	}
 	client := s3.NewFromConfig(cfg, func(s *s3.Options) {
+		if endpoint != "" { // in cfg, it would lose to an S3 endpoint that the host has for other tools
+			s.BaseEndpoint = aws.String(endpoint)
+		}
 		s.UsePathStyle = pathStyle
 		if s.RequestChecksumCalculation == aws.RequestChecksumCalculationWhenRequired {
 			s.APIOptions = append(s.APIOptions, addContentMD5)

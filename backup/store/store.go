@@ -89,9 +89,6 @@ func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 	env := newEnvironment(o.Env)
 	b.driver, err = openDriver(ctx, u, prefix, env, o)
 	b.unused = env.unused()
-	if c, ok := b.driver.(*cloud); ok {
-		b.unused = append(b.unused, c.overridden...)
-	}
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("open %s: %w", b.url, context.Cause(ctx))
