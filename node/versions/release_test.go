@@ -44,6 +44,13 @@ func TestRelease(t *testing.T) {
 	body := deb(".gz", gz(t, tarOf(t, exe("usr/bin/nodeos", nodeos("v1.2.2")))))
 	sum := sumOf(body)
 	name := "antelope-spring_1.2.2_amd64.deb"
+	otherSum := strings.Repeat("1", 64)
+	reviewed := func(line string) func(*github) {
+		return func(g *github) {
+			g.asset(name, body, "sha256:"+sum)
+			g.asset("reviewed", []byte(line+"\n"), "")
+		}
+	}
 	cases := []struct {
 		name, pattern, sha256, checksums, by string
 		make                                 func(g *github)
@@ -81,6 +88,15 @@ func TestRelease(t *testing.T) {
 			g.asset(name, body, "")
 			g.asset("sums-1.2.2.txt", []byte(sum+"  "+name+"\n"), "")
 		}},
+		{name: "a named file and a digest", pattern: name, checksums: "reviewed", by: "reviewed", make: reviewed(sum + "  " + name)},
+		{name: "a named file that contradicts the digest", pattern: name, checksums: "reviewed", kind: ErrChecksum, part: "according to reviewed",
+			make: reviewed(otherSum + "  " + name)},
+		{name: "a named file that contradicts the request", pattern: name, checksums: "reviewed", sha256: sum, kind: ErrChecksum,
+			part: "according to reviewed", make: reviewed(otherSum + "  " + name)},
+		{name: "a named file that lacks the asset", pattern: name, checksums: "reviewed", kind: ErrNoChecksum, part: "in reviewed",
+			make: reviewed(sum + "  older.deb")},
+		{name: "a request for what a named file lacks", pattern: name, checksums: "reviewed", sha256: sum, by: "request",
+			make: reviewed(sum + "  older.deb")},
 		{name: "asked for", sha256: sum, by: "request", make: func(g *github) { g.asset(name, body, "") }},
 		{name: "asked for, and the release says another", sha256: strings.Repeat("1", 64), kind: ErrChecksum, part: "according to the release", make: func(g *github) { g.asset(name, body, "sha256:"+sum) }},
 		{name: "a digest that is wrong", kind: ErrChecksum, part: "according to the release", make: func(g *github) { g.asset(name, body, "sha256:"+strings.Repeat("1", 64)) }},

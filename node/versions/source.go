@@ -123,18 +123,44 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	}
 	a.Source = download.Shown(a.url.String())
 	want, err := parseSum(req.SHA256)
-	switch {
-	case err != nil:
+	if err != nil {
 		return a, err
-	case want != "" && a.SHA256 != "" && want != a.SHA256:
-		return a, problem(ErrChecksum, "one of the two belongs to another file: check the release", "%s has SHA-256 %s according to the release, but %s was requested", a.Source, a.SHA256, want)
-	case want != "":
-		a.SHA256 = want
-		a.By = "request"
-	case a.SHA256 == "":
-		a.SHA256, a.By, err = h.publishedChecksum(ctx, c, a, siblings, req)
+	}
+	if req.Checksums != "" || (want == "" && a.SHA256 == "") {
+		sum, file, err := h.publishedChecksum(ctx, c, a, siblings, req)
+		unlisted := errors.Is(err, ErrNoChecksum) || errors.Is(err, ErrMissing)
+		if err == nil {
+			err = a.expect(sum, file)
+		} else if unlisted && want != "" {
+			err = nil // the request's checksum takes its place
+		}
+		if err != nil {
+			return a, err
+		}
+	}
+	if want != "" {
+		err = a.expect(want, "request")
 	}
 	return a, err
+}
+
+// expect sets the asset's checksum, unless another source has given a different one.
+func (a *Asset) expect(sum, by string) error {
+	if a.SHA256 != "" && a.SHA256 != sum {
+		return problem(ErrChecksum, "one of the two belongs to another file: check the release",
+			"%s has SHA-256 %s according to %s, but %s according to %s",
+			a.Source, a.SHA256, describeSumSource(a.By), sum, describeSumSource(by))
+	}
+	a.SHA256 = sum
+	a.By = by
+	return nil
+}
+
+func describeSumSource(by string) string {
+	if by == "request" || by == "release" {
+		return "the " + by
+	}
+	return by
 }
 
 func checkLocalAsset(a Asset) error {

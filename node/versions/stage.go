@@ -38,8 +38,8 @@ type Request struct {
 	// Binary locates nodeos in the asset: a path, or a file name to find in any folder. The default is nodeos. It is
 	// ignored if the asset has a run.toml.
 	Binary string
-	// Checksums locates the checksum file: a URL, or a name next to the asset; {asset} is the asset's name. If it is
-	// empty, the usual names are tried.
+	// Checksums locates the checksum file: a URL, or a name next to the asset; {asset} is the asset's name. It must
+	// agree with SHA256 and with the release's checksum. If it is empty, the usual names are tried.
 	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
 	// ConnectionRetries is how many times a lost connection is retried without making progress.
