@@ -128,6 +128,9 @@ func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 		if other, _ := ownerOf(info); other != 0 && !isForeignFolder { // its owner could swap in a symlink
 			return &Problem{at + " does not belong to root", "choose a folder whose parent folders belong to root"}
 		}
+		if owner == 0 && !onlyRootWrites(info) && !os.SameFile(info, existing) { // and so could any other writer
+			return &Problem{"other users may write to " + at, "chmod go-w " + shellQuoted(at) + ", or choose another folder"}
+		}
 		return nil
 	}); err != nil || owner != 0 {
 		return owner, err

@@ -135,12 +135,11 @@ func (s *System) ownLinkedHome(ctx context.Context, home string) error {
 	return errors.Join(os.Chmod(target, 0o700), os.Chown(target, user.uid, user.gid))
 }
 
-// onlyRootLeadsTo reports whether root owns every folder and link on a path, except perhaps its target. On error it
-// returns false, so the path is not trusted.
+// onlyRootLeadsTo reports whether only root can change the folders and links on a path, except perhaps its target. On
+// error it returns false, so the path is not trusted.
 func onlyRootLeadsTo(path string, target fs.FileInfo) bool {
 	err := durable.Walk(path, func(_ string, info fs.FileInfo) error {
-		owner, _ := ownerOf(info)
-		if owner != 0 && !os.SameFile(info, target) {
+		if !onlyRootWrites(info) && !os.SameFile(info, target) {
 			return fs.ErrPermission
 		}
 		return nil

@@ -77,7 +77,10 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 }
 
 func requireRootOnly(path string, info fs.FileInfo) error {
-	const worldWritable = 0o002
+	const (
+		worldWritable = 0o002
+		groupWritable = 0o020
+	)
 	s, ok := info.Sys().(*syscall.Stat_t)
 	switch {
 	case ok && s.Uid != 0:
@@ -88,9 +91,14 @@ func requireRootOnly(path string, info fs.FileInfo) error {
 			fix = "run it as that user: runuser -u " + u.Username + " -- roundtable ..."
 		}
 		return hint.With(fmt.Errorf("%w: %s belongs to %s", ErrForeign, path, name), fix)
-	case info.IsDir() && info.Mode().Perm()&worldWritable != 0 && info.Mode()&fs.ModeSticky == 0:
+	case !info.IsDir(), info.Mode()&fs.ModeSticky != 0:
+		return nil
+	case info.Mode()&worldWritable != 0:
 		return hint.Withf(fmt.Errorf("%w: all users may write to %s", ErrForeign, path),
-			"chmod o-w %s", hint.Quote(path))
+			"chmod go-w %s", hint.Quote(path))
+	case ok && s.Gid != 0 && info.Mode()&groupWritable != 0:
+		return hint.Withf(fmt.Errorf("%w: the members of group %d may write to %s", ErrForeign, s.Gid, path),
+			"chmod g-w %s", hint.Quote(path))
 	}
 	return nil
 }

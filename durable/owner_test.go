@@ -27,6 +27,8 @@ func TestRootKeepsOut(t *testing.T) {
 	must(os.Symlink(in("roots"), in("theirs/away")), os.Symlink("theirs/away", in("chain")), os.Symlink("../roots", in("roots/same")))
 	must(os.Symlink("loop", in("loop")), os.Symlink("roots", in("handed")), os.Lchown(in("handed"), somebody, somebody))
 	must(os.Chmod(in("open"), 0o777), os.Chmod(in("sticky"), 0o777|os.ModeSticky), os.Lchown(in("theirs"), somebody, somebody))
+	must(os.Mkdir(in("team"), 0o700), os.Chown(in("team"), 0, somebody), os.Chmod(in("team"), 0o770))
+	must(os.Mkdir(in("wheel"), 0o700), os.Chown(in("wheel"), 0, 0), os.Chmod(in("wheel"), 0o770))
 
 	for _, path := range []string{
 		"theirs/cert.pem", "theirs/new/deep/cert.pem", // his folder
@@ -36,6 +38,7 @@ func TestRootKeepsOut(t *testing.T) {
 		"handed/cert.pem",        // his link in our folder
 		"open/cert.pem",          // everybody's
 		"roots/../open/cert.pem", // the same
+		"team/cert.pem",          // his group's
 		"theirs/../theirs/cert.pem",
 	} {
 		mkdir := func(path string, _ []byte) error { return MkdirAll(filepath.Dir(path)) }
@@ -48,13 +51,13 @@ func TestRootKeepsOut(t *testing.T) {
 	if err := Write(in("loop/cert.pem"), nil); err == nil {
 		t.Error("a link to itself was followed")
 	}
-	for dir, want := range map[string]int{"theirs": 2, "theirs/roots": 0, "roots": 1, "open": 0} { // as before
+	for dir, want := range map[string]int{"theirs": 2, "theirs/roots": 0, "roots": 1, "open": 0, "team": 0} { // as before
 		if list, err := os.ReadDir(in(dir)); err != nil || len(list) != want {
 			t.Errorf("%s holds %v %v", dir, list, err)
 		}
 	}
 
-	for _, path := range []string{"roots/cert.pem", "roots/same/new/cert.pem", "sticky/cert.pem", "sticky/new/cert.pem"} {
+	for _, path := range []string{"roots/cert.pem", "roots/same/new/cert.pem", "sticky/cert.pem", "sticky/new/cert.pem", "wheel/cert.pem"} {
 		if err := Write(in(path), []byte("x")); err != nil {
 			t.Error(err)
 		}
