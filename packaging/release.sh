@@ -20,6 +20,14 @@ rm -f "$out"/roundtable[-_]*.{deb,tar.gz} "$out/SHA256SUMS"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# A checkout may hold notes and secrets, which the manual would include and the program would embed.
+# So the release is built from a copy of the tracked files.
+if [ -e .git ]; then
+	mkdir "$work/sources"
+	git ls-files -z | tar --create --null --files-from=- --ignore-failed-read | tar --extract --directory="$work/sources"
+	cd "$work/sources"
+fi
+
 # build ARCH: the program. No stamp of the repository: the version is given, and a source archive builds as well.
 build() { GOOS=linux GOARCH=$1 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$version" -o "$work/$1/roundtable" ./cmd/roundtable; }
 

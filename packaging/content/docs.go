@@ -24,6 +24,19 @@ var installed = []struct{ from, to string }{
 	{"deploy/volume", "deploy/volume"},
 }
 
+// shipped matches the files to install. A whole folder is never copied: a source tree without git has no record of
+// which files are ours, and its user may have put a token beside prometheus.yml.
+var shipped = []string{
+	"README.md", "ARCHITECTURE.md", "SECURITY.md", "CHANGELOG.md", "NOTICE",
+	"docs/*.md", "docs/design/*.md", "docs/reference/*.md", "docs/reference/restore.py",
+	"docs/examples/*.sh", "docs/images/*.png",
+	"deploy/prometheus/alerts.yml", "deploy/prometheus/prometheus.yml",
+	"deploy/prometheus/rules.yml", "deploy/prometheus/targets.yml",
+	"deploy/grafana/dashboards/roundtable.json", "deploy/grafana/provisioning/dashboards/roundtable.yml",
+	"deploy/grafana/provisioning/datasources/prometheus.yml",
+	"deploy/volume/README.md", "deploy/volume/*.sh",
+}
+
 // installedPath returns where a repository path is installed, or "" if it is not. Go files are skipped, because they
 // build only in a checkout.
 func installedPath(file string) string {
@@ -45,40 +58,42 @@ func copyDocs(root, into string) error {
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for _, i := range installed {
-		if err := filepath.WalkDir(filepath.Join(root, i.from), func(file string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() {
-				return err
-			}
-			rel, err := filepath.Rel(root, file)
-			if err != nil {
-				return err
-			}
-			target := installedPath(filepath.ToSlash(rel))
-			if target == "" {
-				return nil
-			}
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return err
-			}
-			info, err := d.Info()
-			if err != nil {
-				return err
-			}
-			if filepath.Ext(file) == ".md" {
-				text = []byte(relink(string(text), filepath.ToSlash(rel)))
-			}
-			to := filepath.Join(into, target)
-			if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-				return err
-			}
-			return os.WriteFile(to, text, 0o644|info.Mode().Perm()&0o111)
-		}); err != nil {
+	for _, pattern := range shipped {
+		files, err := fs.Glob(os.DirFS(root), pattern)
+		if err != nil {
 			return err
+		}
+		if len(files) == 0 {
+			return fmt.Errorf("%s is missing", pattern)
+		}
+		for _, file := range files {
+			if err := copyFile(root, file, into); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// copyFile installs one file, whose path is relative to root.
+func copyFile(root, file, into string) error {
+	from := filepath.Join(root, file)
+	text, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(from)
+	if err != nil {
+		return err
+	}
+	if path.Ext(file) == ".md" {
+		text = []byte(relink(string(text), file))
+	}
+	to := filepath.Join(into, installedPath(file))
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(to, text, 0o644|info.Mode().Perm()&0o111)
 }
 
 // link matches a Markdown link to a file: text, path, anchor.

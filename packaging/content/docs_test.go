@@ -3,6 +3,7 @@ package main
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,5 +42,48 @@ func TestInstalledManual(t *testing.T) {
 	}
 	if !strings.Contains(files.Read(t, filepath.Join(dir, "jobs.md")), " `docs/examples/worker/main.go` ") {
 		t.Error("jobs.md does not say where a checkout has the worker in Go")
+	}
+}
+
+func TestFilesThatAUserAddedAreNotInstalled(t *testing.T) {
+	sources := t.TempDir()
+	for _, pattern := range shipped {
+		files.Write(t, filepath.Join(sources, strings.ReplaceAll(pattern, "*", "ours")), "")
+	}
+	added := []string{
+		"deploy/prometheus/secrets/token", "deploy/prometheus/alertmanager.yml", "deploy/grafana/grafana.ini",
+		"docs/examples/pagerduty.key",
+	}
+	for _, file := range added {
+		files.Write(t, filepath.Join(sources, file), "secret")
+	}
+	into := t.TempDir()
+	if err := copyDocs(sources, into); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range added {
+		if _, err := os.Stat(filepath.Join(into, installedPath(file))); err == nil {
+			t.Errorf("%s is installed", file)
+		}
+	}
+}
+
+func TestEveryTrackedDocumentIsInstalled(t *testing.T) {
+	const root = "../.."
+	if _, err := os.Stat(root + "/.git"); err != nil {
+		t.Skip("not a git checkout")
+	}
+	tracked, err := exec.CommandContext(t.Context(), "git", "-C", root, "ls-files").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	into := t.TempDir()
+	if err := copyDocs(root, into); err != nil {
+		t.Fatal(err)
+	}
+	for file := range strings.FieldsSeq(string(tracked)) {
+		if _, err := os.Stat(filepath.Join(into, installedPath(file))); err != nil {
+			t.Errorf("%s is not installed: add it to shipped", file)
+		}
 	}
 }

@@ -45,7 +45,8 @@ func checker(t *testing.T, name string) bool {
 	return false
 }
 
-// TestRelease builds a release twice, the second time from a copy of the sources without their repository, and looks at what is in it.
+// TestRelease builds a release from the sources without their repository, and again from a checkout with untracked files.
+// It then looks at what is in it.
 func TestRelease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links the program twice")
@@ -58,8 +59,10 @@ func TestRelease(t *testing.T) {
 		const fast = "DPKG_DEB_COMPRESSOR_LEVEL=0" // xz would take most of the time
 		output(t, sources, []string{sourceDateEpoch, fast, "OUT=" + into}, "packaging/release.sh", packaged, runtime.GOARCH)
 	}
-	build(root, first)
 	output(t, root, nil, "bash", "-c", `git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, copied)
+	build(copied, first)
+	output(t, copied, nil, "bash", "-ec", `git init -q; git add -f .; mkdir -p deploy/prometheus/secrets
+		echo secret | tee deploy/prometheus/secrets/token docs/notes.md web/page/notes.txt`)
 	build(copied, second)
 
 	read := func(dir, name string) string {
