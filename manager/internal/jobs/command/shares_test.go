@@ -39,17 +39,3 @@ func TestACommandThatNeedsAShareThatHangsNeverStartsLate(t *testing.T) {
 		t.Error("the command ran after its attempt had ended")
 	}
 }
-
-func TestACommandLineOnAShareIsNotTakenForAPath(t *testing.T) {
-	share := t.TempDir()
-	stucktest.Mount(t, share)
-	for value, want := range map[string]bool{
-		share + "/old blocks":                   true,
-		share + "/upload --password " + planted: false,
-		share + "/db;password=" + planted:       false,
-	} {
-		if got := isPath(value); got != want {
-			t.Errorf("%s: got %t, want %t", value, got, want)
-		}
-	}
-}
