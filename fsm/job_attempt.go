@@ -85,7 +85,8 @@ func (StartAttempt) Kind() string { return "job.start" }
 func (ReportAttempt) Kind() string { return "job.report" }
 
 func (c ReportAttempt) minVersion() uint32 {
-	return versionIf(7, c.Works || c.End.withoutTransaction())
+	hasVerbatimItem := slices.ContainsFunc(c.Items, func(i Item) bool { return i.Verbatim })
+	return max(versionIf(7, c.Works || c.End.withoutTransaction()), versionIf(13, hasVerbatimItem))
 }
 
 // withoutTransaction reports whether the ending is valid only for an action that has no transaction.

@@ -9,6 +9,9 @@ type Item struct {
 	Size   uint64 `json:"size,omitempty"`
 	First  uint32 `json:"first,omitempty"` // the blocks that it covers
 	Last   uint32 `json:"last,omitempty"`
+	// Verbatim is set if Place has text such as ***NAME*** that is not one of the placeholders of earlier releases.
+	// Since version 13.
+	Verbatim bool `json:"verbatim,omitempty"`
 
 	Created int64 `json:"created,omitempty"` // Unix ms, from the entry
 	Expires int64 `json:"expires,omitempty"` // 0 in a report: use the job's Keep; 0 in the state: never

@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/feature/jobs/runner"
 	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/internal/lib/panics"
+	"roundtable/internal/lib/private"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/jobapi"
@@ -71,8 +72,8 @@ func New(cfg Config) *Jobs {
 	})
 	run := runner.Config{
 		Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster, Dir: workDir(c),
-		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands.Redacting(commands)},
-		Now: cfg.Now, Log: cfg.Log, Started: j.delays.Observe,
+		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands},
+		Placeholders: commands.Placeholders, Now: cfg.Now, Log: cfg.Log, Started: j.delays.Observe,
 	}
 	if cfg.Node != nil {
 		run.Node = "http://" + c.Node.HTTP
@@ -80,7 +81,7 @@ func New(cfg Config) *Jobs {
 			Node: cfg.Node, Cluster: cfg.Cluster, Dir: c.Jobs.Dir, Data: actionData(commands), BlockKeys: cfg.BlockKeys,
 			Hold: cfg.Hold,
 		})
-		run.Executors[fsm.JobAction] = commands.Redacting(j.actions)
+		run.Executors[fsm.JobAction] = j.actions
 	}
 	j.runner = runner.New(run)
 	return j
@@ -100,8 +101,8 @@ func CheckCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) (program st
 	return commands.Check(*job.Command, filepath.Join(workDir(c), job.Spec.ID))
 }
 
-func actionData(commands *command.Executor) func(context.Context, runner.Attempt) ([]byte, error) {
-	return func(ctx context.Context, a runner.Attempt) ([]byte, error) {
+func actionData(commands *command.Executor) func(context.Context, runner.Attempt) (private.Output, error) {
+	return func(ctx context.Context, a runner.Attempt) (private.Output, error) {
 		data, err := commands.Data(ctx, a)
 		if errors.Is(err, command.ErrChanged) {
 			err = fmt.Errorf("%w: %w", action.ErrLater, err)

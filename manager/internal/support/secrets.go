@@ -14,8 +14,6 @@ import (
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs"
-	"roundtable/manager/internal/jobs/command"
-	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
 )
 
@@ -54,7 +52,6 @@ func secretsOf(c *config.Config) []string {
 			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
 		}
 	}
-	values = append(values, findIn(c.Jobs.Dir, secretsOfJobs)...)
 	names := publishedNames(c, settings)
 	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
 }
@@ -105,19 +102,3 @@ func secretSettings(c *config.Config) (values []string) {
 }
 
 func nodeConfigFile(c *config.Config) string { return filepath.Join(c.Node.ConfigDir, "config.ini") }
-
-// secretsOfJobs returns the secrets of the jobs' commands, and the contents of the private data files beside them.
-func secretsOfJobs(dir string) []string {
-	isJobFile := func(file string) bool { return filepath.Ext(file) == ".toml" }
-	values := secrets.InPrivateFiles(dir, isJobFile, secrets.InContent)
-	entries, _ := os.ReadDir(dir) // there may be no jobs
-	for _, entry := range entries {
-		if id, isJob := strings.CutSuffix(entry.Name(), ".toml"); isJob {
-			text, _ := secrets.ReadFile(filepath.Join(dir, entry.Name())) // a job that cannot be read does not run
-			if job, err := spec.Parse(id, []byte(text), dir); err == nil && job.Command != nil {
-				values = append(values, command.Secrets(*job.Command)...)
-			}
-		}
-	}
-	return values
-}

@@ -23,9 +23,6 @@ func TestNamesAreNotLearned(t *testing.T) {
 	}
 	files.Write(t, nodeConfigFile(c), "agent-name = \"Best Producer\"\n")
 	files.Write(t, c.Notify.HeartbeatFile, "https://monitor.example/Zq7marker/wax-producer-1")
-	files.Write(t, filepath.Join(c.Jobs.Dir, "feed.toml"), `[command]
-run = ["/bin/true", "--password", "swordfish", "postgres://indexer@db/blocks"]
-env = { A = "wax-producer-3:9876,wax-producer-4", B = "9aa3d95b3bc4", TOKEN = "battery-staple" }`)
 
 	var r redact.Redactor
 	r.Learn(secretsOf(c))
@@ -34,7 +31,7 @@ env = { A = "wax-producer-3:9876,wax-producer-4", B = "9aa3d95b3bc4", TOKEN = "b
 	if got := r.Redact(names); got != names {
 		t.Errorf("got %q, want %q", got, names)
 	}
-	for secret := range strings.FieldsSeq("hunter79 my-horse Zq7marker swordfish 9aa3d95b3bc4 battery-staple") {
+	for secret := range strings.FieldsSeq("hunter79 my-horse Zq7marker") {
 		if got := r.Redact(secret); got != redact.Hidden {
 			t.Errorf("got %q, want it hidden", got)
 		}

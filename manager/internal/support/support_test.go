@@ -69,11 +69,6 @@ func TestNoPlantedSecretIsShown(t *testing.T) {
 	c.Node.Args = []string{"--peer-private-key", random(), "--new-option=" + random()}
 	c.Node.ConfigDir, c.Jobs.Dir = home, filepath.Join(home, "jobs.d")
 	write("config.ini", "max-clients = 25\nsignature-provider = "+random()+"\npeer-private-key = "+random()+"\n")
-	if err := os.Mkdir(c.Jobs.Dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	write("jobs.d/feed.toml", "[command]\nrun = [\"/bin/true\"]\nenv = { ANY = \""+random()+"\" }\n")
-	write("jobs.d/feed.secret", random())
 
 	l, log := newLog(c)
 	for _, secret := range planted {

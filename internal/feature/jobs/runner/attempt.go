@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/internal/lib/panics"
+	"roundtable/internal/lib/private"
 	"roundtable/internal/lib/stuck"
 	"roundtable/logkey"
 )
@@ -45,6 +46,8 @@ type attempt struct {
 	dir     string
 	pending *pendingReport
 
+	placeholders *strings.Replacer // see Config.Placeholders
+
 	order  uint32                    // sequence number of the last committed report
 	until  atomic.Pointer[time.Time] // see Attempt.Until
 	cutOff *time.Timer               // stops the work at that time
@@ -53,9 +56,10 @@ type attempt struct {
 func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
 	a := &attempt{
 		cfg: cfg, job: job, piece: piece, work: Work(job, piece), dir: filepath.Join(cfg.Dir, job.Spec.ID),
-		pending: newPending(job, piece), order: piece.Attempt.Order,
+		pending: newPending(job, piece), order: piece.Attempt.Order, placeholders: cfg.Placeholders(job.Spec.ID),
 	}
 	a.work.Node = cfg.Node
+	a.expandRequest()
 	return a
 }
 
@@ -172,14 +176,14 @@ func (a *attempt) perform(ctx context.Context, advanced func()) Result {
 	})
 }
 
-func (a *attempt) openLog() (w io.Writer, closeLog func()) {
+func (a *attempt) openLog() (write func(private.Output), closeLog func()) {
 	if a.cfg.Logs == "" {
-		return io.Discard, func() {}
+		return func(private.Output) {}, func() {}
 	}
 	log := &attemptLog{open: func() (*os.File, error) {
 		return a.cfg.Logs.create(a.work.Job, Output{Firing: a.work.Firing, Attempt: a.work.Attempt})
 	}}
-	return log, func() {
+	return log.append, func() {
 		if err := log.close(); err != nil {
 			a.cfg.Log.Warn("cannot keep the output of a job", "job", a.work.Job, logkey.Err, err)
 		}
@@ -195,6 +199,7 @@ func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 	if err := statItemFiles(a.dir, r.Items); err != nil {
 		return err
 	}
+	a.markPlaces(r.Items)
 	r.Text = w.Message
 	progress, err := a.pending.add(r)
 	if progress {

@@ -4,11 +4,11 @@ package runner
 
 import (
 	"context"
-	"io"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/lib/private"
 )
 
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
@@ -25,10 +25,12 @@ type Attempt struct {
 	Work   wire.Work // Work.Attempt is the attempt's id
 	Member string    // the member running it
 	Dir    string    // the job's folder on this member; it exists if the job has a program
-	Log    io.Writer // the attempt's output; safe for concurrent use, and never fails
 
+	// Log appends to the attempt's output, which stays on this member. It is safe for concurrent use.
+	Log func(private.Output)
 	// Report forwards progress without waiting for the cluster. It ignores Final, Later and Error: only Execute's
-	// result ends the attempt. If Report fails, the executor must stop and return that error.
+	// result ends the attempt. If Report fails, the executor must stop and return that error, which quotes no text
+	// of the report.
 	Report func(wire.WorkReport) error
 	// Until returns the deadline for stopping the work, after which the leader may reassign it. Each committed report
 	// extends the deadline. ctx is also canceled at the deadline; Until is for work that keeps running while this
@@ -36,7 +38,10 @@ type Attempt struct {
 	Until func() time.Time
 }
 
-// Result is how an attempt ended.
+// SeeLogs ends the reason of a failure whose details are in the attempt's output.
+const SeeLogs = "; see job logs"
+
+// Result is how an attempt ended. Its Text is public, so it never quotes a program's output.
 type Result struct {
 	End   fsm.Ending
 	Text  string // a message, or the reason for EndLater and EndError

@@ -45,11 +45,20 @@ func statItemFiles(dir string, items []fsm.Item) error {
 	for i := range items {
 		if item := &items[i]; item.Member != "" {
 			if err := statItemFile(dir, item); err != nil {
-				return fmt.Errorf("the item %q is not a file in the job's folder: %w", item.Place, err)
+				return fmt.Errorf("item %d is not a file in the job's folder: %w", i+1, withoutPath(err))
 			}
 		}
 	}
 	return nil
+}
+
+// withoutPath returns the cause of an error about an item's file. The reason of a failure is public, and the item's
+// path is not.
+func withoutPath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return withoutPath(failed.Err)
+	}
+	return err
 }
 
 func statItemFile(dir string, item *fsm.Item) error {
@@ -63,9 +72,6 @@ func statItemFile(dir string, item *fsm.Item) error {
 	}
 	defer func() { _ = root.Close() }()
 	info, err := root.Lstat(path)
-	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		return failed.Err
-	}
 	if err != nil {
 		return err
 	}
@@ -92,8 +98,8 @@ func syncItemFile(root *os.Root, path string) error {
 // removeFile deletes the expired file. A missing file counts as removed.
 func (a *attempt) removeFile() Result {
 	item := fsm.Item{Member: a.cfg.Member, Place: a.work.Remove.Path}
-	if name := a.job.Firing.Trigger.Subject; name != item.Name() {
-		return Failed(fmt.Errorf("%s is a file on another member", name))
+	if a.job.Firing.Item() != item.Name() {
+		return Failed(errors.New("the item is a file on another member"))
 	}
 	root, err := os.OpenRoot(a.dir)
 	if err == nil {
@@ -101,7 +107,7 @@ func (a *attempt) removeFile() Result {
 		err = root.Remove(item.Place)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Failed(err)
+		return Failed(fmt.Errorf("cannot delete the item's file: %w", withoutPath(err)))
 	}
 	return Result{End: fsm.EndFinal}
 }

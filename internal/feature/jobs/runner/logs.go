@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/private"
 )
 
 const (
@@ -30,7 +31,7 @@ type Logs string
 type Output struct {
 	Firing  uint64 // the job's run; 0 for the removal of an expired item
 	Attempt uint64
-	Text    []byte
+	Text    private.Output
 }
 
 func (o Output) fileName() string { return fmt.Sprintf("%d-%d.log", o.Firing, o.Attempt) }
@@ -49,7 +50,8 @@ func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
 		if (firing != 0 && o.Firing != firing) || (attempt != 0 && o.Attempt != attempt) {
 			continue
 		}
-		if o.Text, err = os.ReadFile(l.path(job, o)); !errors.Is(err, fs.ErrNotExist) {
+		if text, err := os.ReadFile(l.path(job, o)); !errors.Is(err, fs.ErrNotExist) {
+			o.Text = private.NewOutput(string(text))
 			return o, err
 		}
 	}
@@ -100,13 +102,13 @@ type attemptLog struct {
 	err  error
 }
 
-func (l *attemptLog) Write(p []byte) (int, error) {
+func (l *attemptLog) append(text private.Output) {
+	p := []byte(text.Reveal())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err == nil && len(p) > 0 {
 		l.err = l.write(p)
 	}
-	return len(p), nil
 }
 
 func (l *attemptLog) write(p []byte) (err error) {

@@ -19,6 +19,9 @@ var (
 	errLost = errors.New("the answer was lost")
 )
 
+// apiKey is the value of the variable API_KEY in the job's env.
+const apiKey = `Planted"4711`
+
 type executorFunc func(context.Context, Attempt) Result
 
 func (f executorFunc) Execute(ctx context.Context, a Attempt) Result { return f(ctx, a) }
@@ -47,6 +50,7 @@ func bubble(t *testing.T, change func(*fsm.JobSpec), work executorFunc, test fun
 		r.cfg = Config{
 			Member: here.Member, Incarnation: here.Incarnation, Cluster: r, Dir: filepath.Join(dir, "work"),
 			Logs: Logs(filepath.Join(dir, "logs")), Executors: map[fsm.JobKind]Executor{fsm.JobCommand: work},
+			Placeholders: func(string) *strings.Replacer { return strings.NewReplacer("***API_KEY***", apiKey) },
 		}
 		spec := fsm.JobSpec{ID: "j", Kind: fsm.JobCommand, HasProgram: true, Timeout: 3_600_000, Backoff: 1000}
 		if change != nil {
@@ -75,6 +79,9 @@ func (r *rig) Propose(_ context.Context, c fsm.Command, _ string) (uint64, error
 	defer r.mu.Unlock()
 	if r.cutOff {
 		return 0, errLost
+	}
+	if err := r.state.Understood(c); err != nil {
+		return 0, err
 	}
 	err := r.apply(c, time.Now())
 	if report, ok := c.(fsm.ReportAttempt); ok && err == nil {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,9 @@ type Config struct {
 	Logs Logs   // "": output is dropped
 	Node string // the URL of this member's chain API
 
+	// Placeholders returns what expands the placeholders that earlier releases stored for a job. It may be nil.
+	Placeholders func(job string) *strings.Replacer
+
 	Started func(delay time.Duration) // receives the delay of each run's first attempt; may be nil
 	Now     func() time.Time          // nil: time.Now
 	Log     *slog.Logger              // nil: none
@@ -45,6 +49,9 @@ type Runner struct{ cfg Config }
 func New(cfg Config) *Runner {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Placeholders == nil {
+		cfg.Placeholders = func(string) *strings.Replacer { return strings.NewReplacer() }
 	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)

@@ -17,6 +17,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/lib/private"
 )
 
 func TestReportsAreMergedAndCommittedOnce(t *testing.T) {
@@ -325,9 +326,9 @@ func TestAnItemCannotLeaveTheJobsFolder(t *testing.T) {
 func TestOutputIsBoundedAndGoesWithItsJob(t *testing.T) {
 	work := func(_ context.Context, a Attempt) Result {
 		for range max(int(a.Work.Firing)-maxKeptLogs, 0) * 500 {
-			fmt.Fprintf(a.Log, "%999d\n", 0)
+			a.Log(private.NewOutput(fmt.Sprintf("%999d\n", 0)))
 		}
-		fmt.Fprint(a.Log, "firing ", a.Work.Firing)
+		a.Log(private.NewOutput(fmt.Sprint("firing ", a.Work.Firing)))
 		return finalUnless(nil)
 	}
 	bubble(t, nil, work, func(r *rig) {
@@ -336,14 +337,14 @@ func TestOutputIsBoundedAndGoesWithItsJob(t *testing.T) {
 		}
 		logs := r.cfg.Logs
 		last, err := logs.Read("j", 0, 0)
-		if n := len(last.Text); err != nil || n > maxLogSize ||
-			string(last.Text[:len(truncationNotice)]) != truncationNotice ||
-			string(last.Text[n-9:]) != "firing 17" {
+		if n := len(last.Text.Reveal()); err != nil || n > maxLogSize ||
+			last.Text.Reveal()[:len(truncationNotice)] != truncationNotice ||
+			last.Text.Reveal()[n-9:] != "firing 17" {
 			r.t.Errorf("the last output has %d bytes: %v", n, err)
 		}
 		second, err := logs.Read("j", 2, 0)
-		if again, _ := logs.Read("j", 0, second.Attempt); err != nil || string(again.Text) != "firing 2" {
-			r.t.Errorf("the second output is %q: %v", again.Text, err)
+		if again, _ := logs.Read("j", 0, second.Attempt); err != nil || again.Text.Reveal() != "firing 2" {
+			r.t.Errorf("the second output is %q: %v", again.Text.Reveal(), err)
 		}
 		_, dropped := logs.Read("j", 1, 0)
 		_, path := logs.Read("../logs/j", 0, 0)

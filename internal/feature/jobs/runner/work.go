@@ -41,26 +41,32 @@ func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	if trigger.Kind == fsm.TriggerRemoval {
 		w.Firing = 0
 		w.Space = 0
-		w.Remove = expiredItem(job)
+	}
+	if item, ok := expiredItem(job); ok {
+		w.Remove = itemToRemove(item)
 	}
 	return w
 }
 
-// expiredItem returns the item to remove, or nil if it is no longer listed.
-func expiredItem(job fsm.Job) *wire.WorkItem {
+// expiredItem returns the item that the job's run removes. It returns false if there is none, or it is no longer
+// listed.
+func expiredItem(job fsm.Job) (fsm.Item, bool) {
 	for _, item := range job.Items {
-		if item.Name() != job.Firing.Trigger.Subject {
-			continue
+		if item.Name() == job.Firing.Item() {
+			return item, true
 		}
-		w := &wire.WorkItem{Size: item.Size, From: item.First, To: item.Last, Expires: formatTime(item.Expires)}
-		if item.Member == "" {
-			w.Place = item.Place
-		} else {
-			w.Path = item.Place
-		}
-		return w
 	}
-	return nil
+	return fsm.Item{}, false
+}
+
+func itemToRemove(item fsm.Item) *wire.WorkItem {
+	w := &wire.WorkItem{Size: item.Size, From: item.First, To: item.Last, Expires: formatTime(item.Expires)}
+	if item.Member == "" {
+		w.Place = item.Place
+	} else {
+		w.Path = item.Place
+	}
+	return w
 }
 
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -73,7 +79,7 @@ func rawJSON(text string) json.RawMessage {
 }
 
 // Report validates a report and converts it to a command. The caller sets ID, Attempt and Order. member owns the items
-// that have a path; if it is "", as for a worker, such items are refused.
+// that have a path; if it is "", as for a worker, such items are refused. The error quotes no text of the report.
 func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	c := fsm.ReportAttempt{Cursor: r.Cursor, Progress: r.Progress, Text: r.Message}
 	switch failed := r.Error != ""; {
@@ -90,10 +96,10 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	}
 	if len(r.State) > 0 {
 		var state bytes.Buffer
-		if err := json.Compact(&state, r.State); err != nil {
-			return c, fmt.Errorf("the state is not JSON: %w", err)
+		if json.Compact(&state, r.State) != nil {
+			return c, errors.New("the state is not JSON")
 		}
-		c.State = state.String()
+		c.State = storedState(state.String())
 		if quotedSize(c.State) > fsm.MaxJobState {
 			return c, fmt.Errorf("the state takes %d bytes; the limit is %d", quotedSize(c.State), fsm.MaxJobState)
 		}

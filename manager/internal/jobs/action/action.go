@@ -16,6 +16,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/manager/internal/blocktime"
 	"roundtable/node"
 )
@@ -65,7 +66,7 @@ type Config struct {
 	Cluster Cluster
 	Dir     string // the jobs folder, which key files are relative to
 	// Data runs the job's program and returns what it printed. An error that matches ErrLater postpones the run.
-	Data func(context.Context, runner.Attempt) ([]byte, error)
+	Data func(context.Context, runner.Attempt) (private.Output, error)
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
 	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.

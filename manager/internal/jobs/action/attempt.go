@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
 	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/lib/private"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"
@@ -253,7 +254,7 @@ func (r *run) progress(format string, args ...any) {
 }
 
 func (r *run) log(format string, args ...any) {
-	_, _ = fmt.Fprintf(r.attempt.Log, format+"\n", args...)
+	r.attempt.Log(private.NewOutput(fmt.Sprintf(format+"\n", args...)))
 }
 
 // refusedError means that the chain rejected a transaction.

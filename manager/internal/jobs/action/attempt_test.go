@@ -14,6 +14,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/node"
 )
 
@@ -328,7 +329,9 @@ func TestDataFromAProgram(t *testing.T) {
 		{"", fmt.Errorf("no price: %w", ErrLater), fsm.EndLater, "no price"},
 	} {
 		inWorld(t, c.text, func(_ *testing.T, w *world) {
-			w.sender.cfg.Data = func(context.Context, runner.Attempt) ([]byte, error) { return []byte(c.data), c.err }
+			w.sender.cfg.Data = func(context.Context, runner.Attempt) (private.Output, error) {
+				return private.NewOutput(c.data), c.err
+			}
 			w.want(c.end, c.text)
 		}, func(s *fsm.JobSpec) { s.HasProgram, s.Action.Data = true, "" })
 	}

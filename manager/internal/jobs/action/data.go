@@ -13,6 +13,7 @@ import (
 
 	"roundtable/chain/abi"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/node"
 	"roundtable/node/tx"
 )
@@ -58,12 +59,28 @@ func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action,
 		if err != nil {
 			return d, nil, err
 		}
-		if err := d.fill(output); err != nil {
+		if err := d.fill([]byte(output.Reveal())); err != nil {
+			return d, nil, err
+		}
+		if err := r.checkSuppliedData(d); err != nil {
 			return d, nil, err
 		}
 	}
 	actions, err := d.encode()
 	return d, actions, err
+}
+
+// checkSuppliedData fails if the program's data does not fit the ABI. The encoder's error quotes what the program
+// printed, so it goes only to the attempt's log.
+func (r *run) checkSuppliedData(d draft) error {
+	for _, i := range d.missingData {
+		spec := d.specs[i]
+		if _, err := d.types[i].Encode([]byte(spec.Data)); err != nil {
+			r.log("the data does not fit %s::%s: %v", spec.Account, spec.Name, err)
+			return fmt.Errorf("the command's data does not fit %s::%s%s", spec.Account, spec.Name, runner.SeeLogs)
+		}
+	}
+	return nil
 }
 
 // fill parses the missing action data from a program's output: one JSON value per action, or a single list. If the

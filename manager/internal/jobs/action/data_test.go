@@ -8,10 +8,13 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 )
 
 func (w *world) prints(output string) {
-	w.sender.cfg.Data = func(context.Context, runner.Attempt) ([]byte, error) { return []byte(output), nil }
+	w.sender.cfg.Data = func(context.Context, runner.Attempt) (private.Output, error) {
+		return private.NewOutput(output), nil
+	}
 }
 
 func TestWhatADataCommandCanSay(t *testing.T) {
@@ -64,5 +67,17 @@ func TestSeveralActionsAndSigners(t *testing.T) {
 				t.Errorf("%d signatures of %s", signatures, w.sent[0])
 			}
 		}, threeActions)
+	}
+}
+
+func TestDataThatDoesNotFitIsNotQuoted(t *testing.T) {
+	const secret = "Planted4711"
+	for _, output := range []string{`{"owner":"` + secret + `"}`, `{"owner":"bp","` + secret + `":1}`} {
+		inWorld(t, output, func(t *testing.T, w *world) {
+			w.prints(output)
+			if got := w.want(fsm.EndError, "see job logs"); strings.Contains(got.Text, secret) {
+				t.Errorf("got the reason %q, want it without the command's output", got.Text)
+			}
+		}, func(s *fsm.JobSpec) { s.HasProgram, s.Action.Data = true, "" })
 	}
 }

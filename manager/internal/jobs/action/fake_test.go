@@ -12,7 +12,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +22,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"
@@ -148,7 +148,8 @@ func (w *world) start(id string) runner.Attempt {
 		must(w.t, w.apply(fire))
 	}
 	return runner.Attempt{
-		Job: w.state.Jobs[id], Member: "m1", Work: wire.Work{Job: id, Attempt: w.state.Index}, Log: io.Discard,
+		Job: w.state.Jobs[id], Member: "m1", Work: wire.Work{Job: id, Attempt: w.state.Index},
+		Log:    func(private.Output) {},
 		Report: func(wire.WorkReport) error { return nil },
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/manager/internal/jobs/spec"
 )
 
@@ -30,7 +31,7 @@ type Config struct {
 	Check func(program string) error
 }
 
-// Executor runs commands. It implements runner.Executor, and must be wrapped with Redacting.
+// Executor runs commands. It implements runner.Executor.
 type Executor struct {
 	cfg   Config
 	clean sync.Once
@@ -48,7 +49,7 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	reports := &reports{attempt: a}
 	stdout := reports.line
 	if job, _ := e.cfg.Lookup(a.Job.Spec.ID); job.Command != nil && job.Command.NoReports {
-		stdout = func([]byte, bool) error { return nil }
+		stdout = ignoreLine
 	}
 	err := e.run(ctx, a, stdout)
 	if errors.Is(err, ErrChanged) {
@@ -58,7 +59,7 @@ func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 }
 
 // Data runs the program that supplies an action's data, and returns its stdout.
-func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
+func (e *Executor) Data(ctx context.Context, a runner.Attempt) (private.Output, error) {
 	var data []byte
 	err := e.run(ctx, a, func(line []byte, truncated bool) error {
 		data = append(append(data, line...), '\n')
@@ -67,7 +68,7 @@ func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 		}
 		return nil
 	})
-	return data, err
+	return private.NewOutput(string(data)), err
 }
 
 // run runs the attempt's program to completion. It stops the program if the stdout callback fails.
@@ -75,6 +76,9 @@ func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line [
 	job, ok := e.cfg.Lookup(a.Job.Spec.ID)
 	if !ok || job.Command == nil || a.Job.File == nil || job.Digest != a.Job.File.Digest {
 		return ErrChanged
+	}
+	if err := awaitShares(ctx, *job.Command, a); err != nil {
+		return err
 	}
 	e.clean.Do(func() { removeTree(e.cfg.Temp) }) // leftovers of a killed manager
 	temp := filepath.Join(e.cfg.Temp, strconv.FormatUint(a.Work.Attempt, 10))

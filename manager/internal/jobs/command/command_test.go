@@ -29,14 +29,14 @@ func TestHowACommandEnds(t *testing.T) {
 		"plain output":      {`echo hello; echo '[1]'`, fsm.EndFinal, ""},
 		"no last newline":   {`printf '{"later":true,"message":"not yet"}'`, fsm.EndLater, "not yet"},
 		"CR LF":             {`printf '{"error":"no price"}\r\n'`, fsm.EndError, "no price"},
-		"final, then fails": {`echo '{"final":true}'; seq 5 >&2; exit 3`, fsm.EndError, "exit status 3: 3 | 4 | 5"},
+		"final, then fails": {`echo '{"final":true}'; seq 5 >&2; exit 3`, fsm.EndError, "exit status 3; see job logs"},
 		"error, then fails": {`echo '{"error":"no price"}'; exit 1`, fsm.EndError, "no price; exit status 1"},
 		"signal":            {`kill -KILL $$`, fsm.EndError, "terminated by SIGKILL"},
 		"two endings":       {`echo '{"final":true,"later":true}'`, fsm.EndError, "only one of"},
 		"after the end":     {`echo '{"final":true}'; echo '{"error":"no"}'`, fsm.EndFinal, ""},
 		"long plain line":   {`head -c 99999 /dev/zero | tr '\0' x`, fsm.EndFinal, ""},
 		"endless output":    {`yes aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa`, fsm.EndError, "printed more than 200000 bytes"},
-		"a key":             {`echo key ` + testKey + ` >&2; exit 1`, fsm.EndError, "key ***"},
+		"a key":             {`echo key ` + testKey + ` >&2; exit 1`, fsm.EndError, "exit status 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
@@ -138,7 +138,8 @@ func TestDataIsAllOfStdout(t *testing.T) {
 		`echo note >&2; printf '{\n"final": 1\n}'`: "{\n\"final\": 1\n}\n", `echo '{}'; exit 1`: "", `yes '{'`: "",
 	} {
 		e, a := r.prepare("sh", "-c", script)
-		if data, err := e.Data(t.Context(), a); (err == nil) != (want != "") || err == nil && string(data) != want {
+		output, err := e.Data(t.Context(), a)
+		if data := output.Reveal(); (err == nil) != (want != "") || err == nil && data != want {
 			t.Errorf("%s: got %q, %v", script, data, err)
 		}
 	}
@@ -158,7 +159,7 @@ func TestMemoryIsLimited(t *testing.T) {
 	if _, err := findProgram("python3", defaultPath); err == nil {
 		const small = "import asyncio; asyncio.run(asyncio.sleep(0)); bytearray(16<<20)"
 		expect(t, r.run(t.Context(), "python3", "-c", small), fsm.EndFinal, "")
-		expect(t, r.run(t.Context(), "python3", "-c", "bytearray(256<<20)"), fsm.EndError, "MemoryError")
+		expect(t, r.run(t.Context(), "python3", "-c", "bytearray(256<<20)"), fsm.EndError, `the "memory" limit`)
 	}
 }
 

@@ -2,16 +2,18 @@ package command
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/usertext"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/manager/internal/secrets"
 	"roundtable/node"
 	"roundtable/node/gate"
 )
@@ -182,7 +184,7 @@ func keyFiles(jobs string, requested []string) (found []string) {
 // configuration with an embedded key does not count. On error it returns false: a command runs as the manager's user,
 // and could not read the file either.
 func isKeyFile(path string) bool {
-	text, _ := secrets.ReadFile(path)
+	text := string(usertext.Decode([]byte(readStart(path))))
 	if _, err := gate.ParseKeys([]byte(text)); err == nil {
 		return true
 	}
@@ -193,4 +195,19 @@ func isKeyFile(path string) bool {
 		}
 	}
 	return false
+}
+
+// readStart returns the first 64 KiB of a file, or "" on error. It never blocks on a named pipe or a kernel file.
+func readStart(path string) string {
+	const limit = 64 << 10
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return ""
+	}
+	text, _ := io.ReadAll(io.LimitReader(f, limit))
+	return string(text)
 }

@@ -41,16 +41,16 @@ func TestACommandCannotReadKeys(t *testing.T) {
 	r.guard.Secrets = append(r.guard.Secrets, outside, filepath.Join(r.root, "etc/link/tls.key"), named, data+"/config")
 	r.command.Read = []string{filepath.Join(r.root, "etc"), r.guard.Jobs, data}
 	for _, path := range hidden {
-		expect(t, r.run(t.Context(), "cat", path), fsm.EndError, "Permission denied")
+		r.expectFailure(t, r.run(t.Context(), "cat", path), "Permission denied")
 	}
 	expect(t, r.run(t.Context(), append([]string{"cat"}, open...)...), fsm.EndFinal, "")
 	expect(t, r.run(t.Context(), "ls", r.guard.Jobs), fsm.EndFinal, "")
-	expect(t, r.run(t.Context(), "ls", r.home), fsm.EndError, "Permission denied")
+	r.expectFailure(t, r.run(t.Context(), "ls", r.home), "Permission denied")
 
 	r.command.Read = []string{r.root}
 	expect(t, r.run(t.Context(), "cat", filepath.Join(r.root, "elsewhere")), fsm.EndFinal, "")
-	expect(t, r.run(t.Context(), "cat", filepath.Join(r.home, "keys")), fsm.EndError, "Permission denied")
-	expect(t, r.run(t.Context(), "ls", r.home), fsm.EndError, "Permission denied")
+	r.expectFailure(t, r.run(t.Context(), "cat", filepath.Join(r.home, "keys")), "Permission denied")
+	r.expectFailure(t, r.run(t.Context(), "ls", r.home), "Permission denied")
 }
 
 func TestKeysStayHiddenInAJobsFolderAmongTheSystemFiles(t *testing.T) {
@@ -82,8 +82,8 @@ func TestAJobsFolderBehindALink(t *testing.T) {
 	must(t, os.Symlink(filepath.Join(r.root, "shared"), r.guard.Jobs))
 	in := func(name string) string { return filepath.Join(r.guard.Jobs, name) }
 	expect(t, r.run(t.Context(), "sh", in("script"), in("other.toml")), fsm.EndFinal, "")
-	expect(t, r.run(t.Context(), "sh", in("script"), in("jobs.key")), fsm.EndError, "Permission denied")
-	expect(t, r.shell(t.Context(), "cat "+in("other.toml")), fsm.EndError, "Permission denied")
+	r.expectFailure(t, r.run(t.Context(), "sh", in("script"), in("jobs.key")), "Permission denied")
+	r.expectFailure(t, r.shell(t.Context(), "cat "+in("other.toml")), "Permission denied")
 }
 
 func TestACommandWritesOnlyWhereItMay(t *testing.T) {
@@ -92,7 +92,7 @@ func TestACommandWritesOnlyWhereItMay(t *testing.T) {
 	r.command.Read, r.command.Write = []string{filepath.Dir(readOnly)}, []string{filepath.Dir(writable)}
 	expect(t, r.shell(t.Context(), `echo >"$1" && mkdir d && echo >d/f && mv d/f "$1.new"`, writable), fsm.EndFinal, "")
 	for _, script := range []string{`echo >>"$1"`, `rm -f "$1"`, `echo >"$2/new"`, `echo >../new`} {
-		expect(t, r.shell(t.Context(), script, readOnly, r.guard.Jobs), fsm.EndError, "Permission denied")
+		r.expectFailure(t, r.shell(t.Context(), script, readOnly, r.guard.Jobs), "Permission denied")
 	}
 }
 
@@ -140,7 +140,7 @@ func TestACommandCannotOpenAUnixSocket(t *testing.T) {
 		l, err := new(net.ListenConfig).Listen(t.Context(), network, address)
 		must(t, err)
 		if got := r.run(t.Context(), self(t), "act", "dial", network, l.Addr().String()); network == "unix" {
-			expect(t, got, fsm.EndError, "permission denied")
+			r.expectFailure(t, got, "permission denied")
 		} else {
 			expect(t, got, fsm.EndFinal, "")
 		}
@@ -157,5 +157,5 @@ func TestACommandHasNoPrivileges(t *testing.T) {
 	other := exec.CommandContext(t.Context(), "sleep", "3600")
 	must(t, other.Start())
 	t.Cleanup(func() { _ = other.Wait() })
-	expect(t, r.shell(t.Context(), `kill -0 "$1"`, strconv.Itoa(other.Process.Pid)), fsm.EndError, "not permitted")
+	r.expectFailure(t, r.shell(t.Context(), `kill -0 "$1"`, strconv.Itoa(other.Process.Pid)), "not permitted")
 }

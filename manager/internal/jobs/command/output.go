@@ -2,48 +2,46 @@ package command
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/internal/lib/redact"
 )
 
 const (
 	maxLineBytes = 64 << 10 // bytes per line; the rest is dropped
-	maxTailLines = 3        // stderr lines quoted in a failure reason
-	maxTailBytes = 240      // their total size; the cluster state stores up to 300 bytes of a reason
 
 	// After floodSize bytes, output is throttled to floodRate bytes per second, so that it cannot hog the manager's
 	// CPU. A job with an output limit is not throttled.
 	floodSize, floodRate = 16 << 20, 1 << 20
 )
 
-// output splits a command's output into lines, logs them, and keeps those that explain a failure.
+// output splits a command's output into lines, and passes them to the attempt's log.
 type output struct {
 	stdout, stderr lineWriter
 	failed         chan struct{} // closed when err is set
 
 	mu     sync.Mutex
-	log    io.Writer
+	log    func(private.Output)
 	limit  uint64 // 0 means no limit
 	size   uint64
-	last   []string // latest stderr lines
-	crash  string   // a Go program's crash message, which precedes its stack traces
-	denial string   // the last line that suggests the sandbox denied access to a file
-	err    error    // why the command must be stopped
+	causes likelyCauses
+	err    error // why the command must be stopped
 }
 
-func newOutput(log io.Writer, limit uint64, stdout func(line []byte, truncated bool) error) *output {
-	o := &output{log: log, limit: limit, failed: make(chan struct{})}
-	o.stdout, o.stderr = lineWriter{output: o, onLine: stdout}, lineWriter{output: o, onLine: o.recordStderr}
+func newOutput(log func(private.Output), limit uint64, stdout func(line []byte, truncated bool) error) *output {
+	o := &output{log: log, limit: limit, causes: likelyCauses{}, failed: make(chan struct{})}
+	o.stdout = lineWriter{output: o, onLine: stdout}
+	o.stderr = lineWriter{output: o, onLine: ignoreLine}
 	return o
 }
+
+func ignoreLine([]byte, bool) error { return nil }
 
 func (o *output) fail(err error) {
 	if o.err == nil && err != nil {
@@ -51,26 +49,6 @@ func (o *output) fail(err error) {
 		close(o.failed)
 	}
 }
-
-func (o *output) recordStderr(line []byte, _ bool) error {
-	line = bytes.TrimSpace(line)
-	if len(line) > 0 {
-		o.last = append(o.last[max(len(o.last)-maxTailLines+1, 0):], string(line))
-		switch text := o.last[len(o.last)-1]; {
-		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
-			o.crash = text
-		case strings.HasPrefix(text, "SIGSEGV: "): // Go's runtime does not check every allocation
-			o.crash = text + `; it may have reached the "memory" limit in [command]`
-		}
-	}
-	return nil
-}
-
-// deniedPattern matches errors about files that could not be opened. Python, Node, Perl and Ruby report an unreadable
-// module as missing.
-var deniedPattern = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|` +
-	`Cannot find (module|package)|Can't locate .* in @INC|cannot load such file|` +
-	`unable to open database file|cannot open shared object file`)
 
 // finish flushes unterminated last lines, and returns any output error.
 func (o *output) finish() error {
@@ -84,19 +62,14 @@ func (o *output) finish() error {
 	return o.err
 }
 
-// explain appends the relevant output of a finished command to its error message.
+// explain returns the reason why a finished command has failed. problem is the launcher's sentence.
 func (o *output) explain(problem string) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.denial != "" && o.crash == "" {
-		lines := slices.Compact(append([]string{o.denial}, o.last[max(len(o.last)-1, 0):]...))
-		return problem + `, perhaps because a path is missing from "read" or "write" in [command]: ` +
-			strings.Join(lines, " | ")
+	if o.size == 0 {
+		return problem
 	}
-	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > maxTailBytes {
-		o.last = o.last[1:]
-	}
-	return strings.TrimSuffix(problem+": "+cmp.Or(o.crash, strings.Join(o.last, " | ")), ": ")
+	return problem + o.causes.text() + runner.SeeLogs
 }
 
 // lineWriter splits stdout or stderr into lines.
@@ -145,24 +118,26 @@ var (
 	pemKeyBody  = regexp.MustCompile(`^\s*[A-Za-z0-9+/=]+\s*$`)
 )
 
-// hidePEMKey replaces a line of a PEM key's body. Redaction sees one line at a time, and would not recognize it.
-func (w *lineWriter) hidePEMKey() {
-	if w.inPEMKey && pemKeyBody.Match(w.line) {
-		w.line = append(w.line[:0], redact.Hidden...)
-		return
+// maskedLine returns the current line without private keys. Any other line is unchanged.
+func (w *lineWriter) maskedLine() string {
+	if w.inPEMKey && pemKeyBody.Match(w.line) { // on its own, such a line is not recognizable
+		return redact.Hidden
 	}
 	w.inPEMKey = pemKeyStart.Match(w.line)
+	line := string(w.line)
+	if w.truncated { // the last word may be the beginning of a key
+		lastWord := strings.LastIndexAny(line, " \t\"") + 1
+		line = line[:lastWord] + redact.Keys(line[lastWord:])
+	}
+	if redact.HasKey(line) {
+		return redact.Keys(line)
+	}
+	return line
 }
 
 func (w *lineWriter) endLine() {
-	if w.truncated { // drop the last word: redaction would not recognize the beginning of a secret
-		w.line = w.line[:bytes.LastIndexAny(w.line, " \t\"")+1]
-	}
-	w.hidePEMKey()
-	_, _ = io.WriteString(w.log, string(w.line)+"\n") // the log never fails
-	if deniedPattern.Match(w.line) {
-		w.denial = string(bytes.TrimSpace(w.line))
-	}
+	w.log(private.NewOutput(w.maskedLine() + "\n"))
+	w.causes.observe(w.line)
 	if w.err == nil {
 		w.fail(w.onLine(w.line, w.truncated))
 	}

@@ -17,7 +17,6 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/usertext"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/manager/internal/secrets"
 )
 
 const (
@@ -127,7 +126,7 @@ func (p plan) checkStart(path string) error {
 	if err := p.checkExecutable(p.Program); err != nil {
 		return err
 	}
-	text, _ := secrets.ReadRaw(p.Program) // a binary need not be readable
+	text := readStart(p.Program) // a binary need not be readable
 	first, _, _ := strings.Cut(text, "\n")
 	line, isScript := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
+	"roundtable/internal/lib/redact"
 )
 
 // reports parses the JSON report lines in a command's stdout. No line ever stops the program, which may be halfway
@@ -34,23 +36,31 @@ func (r *reports) line(text []byte, truncated bool) error {
 	if err != nil {
 		if !r.warned { // helps to debug a mistyped report
 			r.warned = true
-			_, _ = io.WriteString(r.attempt.Log, fmt.Sprintf("[line %d of stdout is not a report: %v]\n", r.lines, err))
+			r.attempt.Log(private.NewOutput(fmt.Sprintf("[line %d of stdout is not a report: %v]\n", r.lines, err)))
 		}
 		return nil
 	}
 	if err := r.attempt.Report(w); err != nil {
-		r.refused = fmt.Errorf("the report on line %d of stdout is not valid: %w", r.lines, err)
+		r.refused = fmt.Errorf("the report on line %d of stdout is not valid: %w%s", r.lines, err, runner.SeeLogs)
 		return nil
 	}
 	switch {
 	case w.Final:
-		r.result = runner.Result{End: fsm.EndFinal, Text: w.Message}
+		r.result = runner.Result{End: fsm.EndFinal, Text: publicReason(w.Message)}
 	case w.Later:
-		r.result = runner.Result{End: fsm.EndLater, Text: w.Message, Works: true}
+		r.result = runner.Result{End: fsm.EndLater, Text: publicReason(w.Message), Works: true}
 	case w.Error != "":
-		r.result = runner.Result{End: fsm.EndError, Text: w.Error}
+		r.result = runner.Result{End: fsm.EndError, Text: publicReason(w.Error)}
 	}
 	return nil
+}
+
+const maxReasonBytes = 400
+
+// publicReason shortens a message or an error that the program has reported for everybody to read.
+func publicReason(text string) string {
+	text = redact.Text(text) // first, since half a private key is not recognizable
+	return strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "?")
 }
 
 func (r *reports) parse(text []byte, truncated bool) (w wire.WorkReport, err error) {

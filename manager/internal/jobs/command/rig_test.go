@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/internal/lib/proc"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/test/poll"
@@ -101,10 +101,10 @@ func rigIn(root string) *rig {
 	}
 }
 
-func (r *rig) Write(p []byte) (int, error) {
+func (r *rig) appendLog(text private.Output) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.log.Write(p)
+	r.log.WriteString(text.Reveal())
 }
 
 func (r *rig) prepare(args ...string) (*Executor, runner.Attempt) {
@@ -116,7 +116,7 @@ func (r *rig) prepare(args ...string) (*Executor, runner.Attempt) {
 	})
 	return e, runner.Attempt{
 		Job:  fsm.Job{Spec: fsm.JobSpec{ID: "j"}, File: &fsm.JobFile{Digest: "d"}},
-		Work: r.request, Dir: r.work, Log: io.Writer(r), Until: func() time.Time { return time.Now().Add(r.patience) },
+		Work: r.request, Dir: r.work, Log: r.appendLog, Until: func() time.Time { return time.Now().Add(r.patience) },
 		Report: func(w wire.WorkReport) error {
 			r.reports = append(r.reports, w)
 			_, err := runner.Report(w, "a")
@@ -127,7 +127,7 @@ func (r *rig) prepare(args ...string) (*Executor, runner.Attempt) {
 
 func (r *rig) run(ctx context.Context, args ...string) runner.Result {
 	e, a := r.prepare(args...)
-	return e.Redacting(e).Execute(ctx, a)
+	return e.Execute(ctx, a)
 }
 
 func (r *rig) shell(ctx context.Context, script string, args ...string) runner.Result {
@@ -190,5 +190,13 @@ func expect(t *testing.T, got runner.Result, end fsm.Ending, text string) {
 	t.Helper()
 	if got.End != end || !strings.Contains(got.Text, text) {
 		t.Errorf("ended with %s %q, want %s %q", got.End, got.Text, end, text)
+	}
+}
+
+// expectFailure checks that the rig's last command has failed, and has printed text.
+func (r *rig) expectFailure(t *testing.T, got runner.Result, text string) {
+	t.Helper()
+	if got.End != fsm.EndError || !strings.Contains(r.log.String(), text) {
+		t.Errorf("ended with %s %q and printed %q, want an error and %q", got.End, got.Text, &r.log, text)
 	}
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/private"
 	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs/spec"
 )
@@ -37,7 +37,7 @@ func awaitShares(ctx context.Context, c spec.Command, a runner.Attempt) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	discard := newOutput(io.Discard, c.Output, func([]byte, bool) error { return nil })
+	discard := newOutput(func(private.Output) {}, c.Output, ignoreLine)
 	err := launch(ctx, plan{Touch: paths}, nil, discard, a.Until)
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", strings.Join(paths, ", "), stuck.ErrNoAnswer)

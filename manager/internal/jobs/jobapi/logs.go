@@ -76,7 +76,7 @@ func (s *server) ownLog(job string, firing, attempt uint64) []wire.JobLog {
 	case err != nil:
 		return []wire.JobLog{{Member: s.self, Problem: err.Error()}}
 	}
-	text := string(out.Text)
+	text := out.Text.Reveal()
 	if encoded, _ := json.Marshal(text); len(encoded) > maxLogJSON { //nolint:errchkjson // a string always encodes
 		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // escaping takes up to 6x
 	}
