@@ -26,7 +26,13 @@ type Yielded struct {
 type Yield struct {
 	From   chain.Slot `json:"from"`
 	Reason string     `json:"reason,omitempty"`
+	// BeforeEpoch, unless 0, has the yield refused once that epoch was granted. The leader yields by itself, and its
+	// entry must not undo a takeover that was committed just before. Since version 13.
+	BeforeEpoch uint64 `json:"before_epoch,omitempty"`
 }
+
+// conditionalYieldSince is the entry version that introduced Yield.BeforeEpoch.
+const conditionalYieldSince = 13
 
 // Reclaim takes production back, once an operator has confirmed that the other node is stopped. It also grants the lease,
 // unless a member still holds it. Yield must equal Yielded.Index, so that a delayed Reclaim cannot end a later yield.
@@ -39,6 +45,8 @@ type Reclaim struct {
 func (Yield) Kind() string { return "lease.yield" }
 
 func (Reclaim) Kind() string { return "lease.reclaim" }
+
+func (c Yield) minVersion() uint32 { return versionIf(conditionalYieldSince, c.BeforeEpoch != 0) }
 
 func (c Reclaim) minVersion() uint32 {
 	if c.Grant == nil {
@@ -58,6 +66,9 @@ func (c Yield) apply(s *State, e Entry) error {
 	}
 	if s.Yielded != nil {
 		return nil
+	}
+	if c.BeforeEpoch != 0 && s.Lease.Epoch >= c.BeforeEpoch {
+		return ErrEpoch.with("the yield was to precede epoch %d, but the lease is at epoch %d", c.BeforeEpoch, s.Lease.Epoch)
 	}
 	from := max(c.From, s.Lease.Last+1)
 	if from > maxSlot {

@@ -33,6 +33,8 @@ var yieldRules = []rule{
 	{name: "yield of what is granted already", on: leased, do: Yield{From: 103}, check: from(108)},
 	{name: "yield without a lease", on: withoutLease, do: Yield{From: 103}, check: from(103)},
 	{name: "yield beyond all time", on: leased, do: Yield{From: maxSlot + 1}, want: ErrRange},
+	{name: "yield before the next epoch", on: leased, do: Yield{From: 112, BeforeEpoch: 2}, check: from(112)},
+	{name: "yield that a grant has overtaken", on: leased, do: Yield{From: 112, BeforeEpoch: 1}, want: ErrEpoch},
 	{name: "yield twice", on: yielded, do: Yield{From: 200}, check: func(s *State) bool { return from(112)(s) && s.Yielded.Reason != "" }},
 
 	{name: "grant before the yield", on: yielded, do: grantOf(2, "b", inc("b", 0), 108, 111, ""), check: holds(2, "b", 0, 108, 111, false)},
