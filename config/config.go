@@ -18,7 +18,9 @@ import (
 // node.path may be a bare name, or one that Warnings reports.
 type Config struct {
 	// run as a test cluster: loopback only, no TLS, and every client is an admin
-	Sandbox   bool      `toml:"sandbox" change:"manager"`
+	Sandbox bool `toml:"sandbox" change:"manager"`
+	// the chain was made for this cluster, so its first lease needs no `roundtable takeover`; never set it on a real chain
+	DemoChain bool      `toml:"demo_chain" change:"manager"`
 	Manager   Manager   `toml:"manager"`
 	Cluster   Cluster   `toml:"cluster"`
 	Node      Node      `toml:"node"`
@@ -91,7 +93,7 @@ type Cluster struct {
 	// a cluster of relays and API nodes, without keys and without a lease; the same on all members; omit producers,
 	// [signer], [finalizer] and [last_resort]
 	NoProducer bool `toml:"no_producer" change:"manager"`
-	// the new cluster signs nothing until `roundtable takeover`
+	// the new cluster waits for `roundtable takeover` even if it begins the chain; on an existing chain it always does
 	AwaitTakeover bool `toml:"await_takeover" change:"manager"`
 }
 

@@ -107,6 +107,7 @@ func (m *Member) env(s *Sandbox) []string {
 	env := []string{
 		manager.EnvClock + "=" + m.clockFile(), manager.EnvStall + "=" + m.stallFile(),
 		manager.EnvHold + "=" + m.holdFile(), localnode.EnvDisk + "=" + m.spaceFile(),
+		"ROUNDTABLE_DEMO_CHAIN=true", // not in config.toml, where the older managers of an upgrade drill would refuse it
 	}
 	if !s.simulated() {
 		env = append(env, localnode.EnvLedger+"="+filepath.Join(m.Home, ledgerFile))

@@ -103,6 +103,11 @@ func (m homeSpec) render() []byte {
 	p("# One manager of the cluster %q, created by roundtable init. All keys: docs/reference/config.md.", m.Cluster)
 	p("# ROUNDTABLE_SECTION_KEY variables override this file. Edits are picked up; see that page for when they apply.")
 	p("")
+	if m.DemoChain {
+		p("# init made this chain, so the cluster starts to produce by itself. Remove this line for any other chain.")
+		p("demo_chain = true")
+		p("")
+	}
 	p("[manager]")
 	p("# This member's permanent id, used in its certificate, its vote and the history.")
 	p("id = %q", m.id)
