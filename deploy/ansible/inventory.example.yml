@@ -26,9 +26,6 @@ roundtable:
     # Any API of the chain, to check the key before the nodes have caught up.
     # roundtable_chain_api: https://api.example.net
 
-    # Set this if another nodeos produces for the account today.
-    # roundtable_yield: true
-
     # Additional settings of config.toml, and the files that they name:
     # roundtable_config:
     #   backup:

@@ -143,6 +143,7 @@ func (s *sharedHosts) install() {
 		}
 	}
 	for c := range s.pairs() {
+		s.hosts[0].run("roundtable takeover --yes --home " + c.home)
 		s.hosts[0].expect("roundtable clusters", `(?m)^.*`+c.name+`.*\bm[12]\b`)
 		s.hosts[0].expect("roundtable raft --home "+c.home, `(?s)(voter.*){3}`)
 		c.chain.peer.until(c.name+" produces", "journalctl -u nodeos --since -10s", "signed by mybp ")

@@ -94,7 +94,11 @@ func (d *deployment) install() {
 	d.chain.old.run("systemctl stop nodeos")
 	ca := bp1.run("test ! -e /var/lib/roundtable/raft; cat /var/lib/roundtable/tls/ca.pem")
 	a.refuses(d.play+verbose+" -e @wrong.yml", "is not fit", "signing key mybp:")
-	a.run(d.play + verbose)
+	if out := a.run(d.play + verbose); !strings.Contains(out, "roundtable takeover") {
+		d.t.Errorf("the playbook does not say how production begins:\n%s", tail(out))
+	}
+	bp1.expect("roundtable lease", "the cluster has not begun to produce")
+	bp1.run("roundtable takeover --yes")
 
 	bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
 	bp1.expect("roundtable status --output json", `"holder": "m[123]"`)
@@ -159,6 +163,10 @@ func (d *deployment) wipe() {
 	const empty = "systemctl stop roundtable; rm -rf /var/lib/roundtable/*"
 	a, bp1, bp2 := d.ansible, d.hosts[0], d.hosts[1]
 	bp1.run(empty)
+	a.write("secrets/mybp/finalizer-keys/PUB_BLS_used", "")
+	a.write("host_vars/bp1.example.org.yml", "roundtable_finalizer_key: PUB_BLS_used=KEY:PVT_BLS_used")
+	a.refuses(d.play+" -e roundtable_replace=m1", "the record of its votes is lost")
+	a.run("rm host_vars/bp1.example.org.yml")
 	a.run("mv secrets moved") // as on another operator's machine
 	a.refuses(d.play, "-e roundtable_replace=m1")
 	if os.Getenv("ROUNDTABLE_FULL") != "" { // two more minutes

@@ -40,6 +40,7 @@ roundtable_nodeos_package: ""
 roundtable_nodeos_ini: ""
 
 # On a chain with instant finality, this host's own BLS key pair: PUB_BLS_...=KEY:PVT_BLS_...
+# A new home needs a new key, because the record of a key's votes is lost with the old home.
 # To replace a registered key, add the line "# retire PUB_BLS_..." with the old one to roundtable_nodeos_ini.
 roundtable_finalizer_key: ""
 
@@ -47,9 +48,6 @@ roundtable_finalizer_key: ""
 # For another source, set bootstrap in roundtable_config.
 roundtable_snapshot: ""
 roundtable_snapshot_sha256: "" # checks the download from a URL
-
-# If true, a new cluster signs nothing until you run `roundtable takeover`. It has no effect on an existing cluster.
-roundtable_yield: false
 
 # Additional settings of config.toml, by section: {manager: {priority: 10}}. See docs/reference/config.md.
 roundtable_config: {}
@@ -65,7 +63,7 @@ roundtable_needed_files: []
 # Each is created once. The service also starts if one is missing, unless that is node.data_dir.
 roundtable_writable_paths: []
 
-# Where the API tokens and the CA of a new cluster are saved.
+# Where the API tokens and the CA of a new cluster are saved, and the installed finalizer keys are listed.
 # While this folder has a ca.pem, the role refuses to create another cluster.
 roundtable_secrets_dir: "{{ inventory_dir }}/secrets/{{ roundtable_cluster }}"
 

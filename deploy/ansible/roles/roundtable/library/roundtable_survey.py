@@ -96,6 +96,7 @@ def cluster_view(home):
         "holder": lease["holder"],
         "has_produced": lease["epoch"] > 0,
         "yielded": "yielded" in lease,
+        "finalizer_keys": status.get("finalizer_keys", {}),
     }
 
 

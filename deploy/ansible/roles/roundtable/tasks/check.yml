@@ -47,11 +47,13 @@
       secrets_dir: "{{ roundtable_secrets_dir | realpath }}"
       key_digests: "{{ roundtable_keys | map('trim') | map('hash', 'sha256') | list if rt_has_keys else [] }}"
       finalizer: "{{ (roundtable_finalizer_key | trim).partition('=KEY:')[0] if rt_signs else '' }}"
+      finalizers: "{{ key_texts | regex_findall('(PUB_BLS_[A-Za-z0-9_=-]+?)=KEY:') if rt_signs else [] }}"
   vars:
     clusters: >-
       {{ groups.roundtable | map('extract', hostvars) | map(attribute='roundtable_cluster', default=roundtable_cluster) | list }}
     host: "{{ '[%s]' % roundtable_address if ':' in roundtable_address else roundtable_address }}"
     ports: "{{ rt_settings | roundtable_ports }}"
+    key_texts: "{{ roundtable_finalizer_key }} {{ roundtable_files.get('finalizer-key.ini', '') }}"
   no_log: true
 
 - name: Install Python, which Ansible needs

@@ -21,18 +21,22 @@
         msg: >-
           {{ roundtable_id }} is a member of the cluster, but {{ rt_home }} has no home. If its disk is only not
           mounted, mount it. To replace the member, run again with -e roundtable_replace={{ roundtable_id }}.
-          If it had a finalizer key, give it a new one first: its record of votes is lost.
       when: lost_home and roundtable_id not in roundtable_replace.split(',')
+
+    # The list of used keys may be on another operator's machine. The cluster knows a member's keys until it is removed.
+    - name: Stop if the finalizer key is that of a lost home
+      ansible.builtin.fail:
+        msg: "{{ rt_lost_votes }}"
+      vars:
+        homeless: "{{ rt_hosts | rejectattr('has_home') | map(attribute='id') | list }}"
+        lost_keys: "{{ inviter.cluster.finalizer_keys | dictsort | selectattr(0, 'in', homeless) | map('last') | flatten }}"
+      when: rt_host.finalizers | intersect(lost_keys) | length > 0
 
     - name: Remove the member that lost its home
       ansible.builtin.command: roundtable members remove {{ roundtable_id }} --yes --wait --home {{ inviter.home }}
       delegate_to: "{{ inviter.name }}"
       throttle: 1
       when: lost_home
-
-    - name: Leave production to the node outside the cluster
-      ansible.builtin.command: roundtable yield --yes --reason roundtable_yield --home {{ rt_home }}
-      when: founded_alone and rt_produces and roundtable_yield | bool and not inviter.cluster.yielded
 
     # The join string is a secret. A later task shows the errors that no_log hides.
     - name: Invite the member

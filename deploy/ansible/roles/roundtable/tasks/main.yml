@@ -27,6 +27,10 @@
   ansible.builtin.include_tasks: ca_key.yml
   when: rt_hosts | selectattr('has_ca_key') | list | length == 1
 
+- name: List the member's finalizer keys as used
+  ansible.builtin.include_tasks: used_keys.yml
+  when: rt_host.has_log and rt_host.finalizers | length > 0
+
 - name: Put the members in order
   ansible.builtin.add_host:
     name: "{{ item }}"

@@ -84,3 +84,12 @@
     member: "{{ roundtable_id }}"
     timeout: "{{ roundtable_health_timeout }}"
   when: not ansible_check_mode and inventory_hostname == ansible_play_hosts_all | select('in', rt_names) | last
+
+- name: Say how a new cluster begins to produce
+  ansible.builtin.debug:
+    msg: >-
+      The cluster {{ roundtable_cluster }} signs nothing yet. Stop any other node that signs for you, then run on
+      {{ inventory_hostname }}: roundtable takeover --home {{ rt_home }}
+  when:
+    - inventory_hostname == ansible_play_hosts_all | select('in', rt_names) | last
+    - rt_host.cluster is mapping and rt_host.cluster.yielded and not rt_host.cluster.has_produced

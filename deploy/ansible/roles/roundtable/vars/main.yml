@@ -28,6 +28,12 @@ rt_data_dir: "{{ [rt_home, rt_settings.node.data_dir | default('node/data') | st
 rt_data_outside: "{{ not rt_data_dir.startswith(rt_home ~ '/') }}"
 rt_needs_snapshot: "{{ rt_has_node and roundtable_snapshot != '' and not rt_host.has_log and not rt_host.has_chain }}"
 
+# A folder on this machine with an empty file for each finalizer key that a member has had, named by its public key.
+rt_used_finalizers: "{{ roundtable_secrets_dir }}/finalizer-keys"
+rt_lost_votes: >-
+  This host's finalizer key was installed in a home that is gone, and the record of its votes is lost. With that key, a
+  node could cast a conflicting vote. Create and register a new key, and put it into roundtable_finalizer_key.
+
 # A reader's node stays down once it has reached its stop block.
 rt_ready: "{{ 'leader' if rt_settings.reader.stop_block | default(0) else 'member' }}"
 
