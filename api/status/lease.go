@@ -89,6 +89,7 @@ func (s *Snapshot) yielded() *wire.Yielded {
 func (s *Snapshot) leaseReason() string {
 	stale := s.LeaseCause == control.LeaseHeld && !s.Held() // a new leader has not decided yet
 	elsewhere := control.Elsewhere(s.State, s.Peers, s.slot())
+	yieldedAfterLease := s.State.Yielded != nil && s.State.Lease.Epoch > 0
 	switch {
 	case s.Removed:
 		return removedText
@@ -96,7 +97,7 @@ func (s *Snapshot) leaseReason() string {
 		return s.futureLeaseReason()
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.failoverText()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.stateIsStale():
+	case elsewhere != "" && !s.Held() && !yieldedAfterLease && !s.stateIsStale():
 		return elsewhere // an outside producer comes first: it outlasts a new leader's initial delay
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
