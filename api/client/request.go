@@ -39,6 +39,7 @@ const (
 	handoffPath = "/cluster/handoff"
 
 	unavailableGrace = 500 * time.Millisecond // how long to wait for a better response after a 503
+	refusalGrace     = startHedgeDelay        // how long the other servers may take to refuse a change too
 	maxRateLimitWait = time.Minute            // total per call
 	maxResponse      = 16 << 20               // bytes
 )
@@ -190,7 +191,8 @@ type attempt struct {
 }
 
 // hedge sends r to one server after another, starting the next when one fails or is slow, and returns the first final
-// response. A 503 is not final, because that member may be cut off from a working majority.
+// response. A 503 is not final, because that member may be cut off from a working majority. A refused change has
+// a known outcome only once the other servers that have it have answered, so they get a moment for that.
 func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -205,6 +207,7 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 		queue = []*endpoint{c.first}
 	}
 	var pending []*endpoint
+	var refusal *Response
 	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()
 	race := ask.Race[*endpoint, attempt]{
 		Members: queue, Delay: r.hedge,
@@ -215,6 +218,7 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 			}
 			pending = append(pending, e)
 		},
+		Enough: func() bool { return refusal != nil },
 	}
 
 	var fallback *Response // returned if no final response arrives
@@ -234,6 +238,10 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 		switch {
 		case rejection != nil && rejection.Code == wire.CodeShownBefore:
 			fallback = a.resp // another attempt created the secret, and only its response contains it
+		case refusal != nil && rejection != nil:
+		case r.isChange() && rejection != nil && !rejection.transient() && len(pending) > 0:
+			refusal = a.resp
+			time.AfterFunc(refusalGrace, giveUp)
 		case a.resp.Status != http.StatusServiceUnavailable:
 			if previous := c.recordAnswer(a.endpoint); previous != nil && fallback == nil {
 				c.notify(Notice{Kind: NoticeSwitched, Server: a.endpoint.Server, Others: []Server{previous.Server}})
@@ -245,6 +253,8 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 		}
 	}
 	switch {
+	case refusal != nil:
+		return refusal, nil
 	case fallback != nil:
 		abandoned := len(pending) > 0 && ctx.Err() == nil
 		if abandoned && r.isChange() { // a frozen manager handles its queued requests when it resumes

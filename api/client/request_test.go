@@ -71,6 +71,22 @@ func TestChange(t *testing.T) {
 			servers: []handler{frozen, noLeader}, want: "503no_leader", unknown: true, took: time.Second, attempts: 2,
 			notices: []string{hedged, "no answer from https://a: it may still apply the change"},
 		},
+		"a slow rejection is definite once the hedged request is rejected too": {
+			servers: []handler{delayed(1200*ms, reject(409, "unfit")), delayed(1200*ms, reject(409, "unfit"))},
+			want:    "409unfit", took: 1700 * ms, attempts: 2, notices: []string{hedged},
+		},
+		"no server is asked after a rejection": {
+			servers: []handler{delayed(700*ms, reject(409, "unfit")), delayed(time.Second, reject(409, "unfit")), accept},
+			want:    "409unfit", took: 1500 * ms, attempts: 2, notices: []string{hedged},
+		},
+		"an acceptance follows a rejection": {
+			servers: []handler{delayed(time.Second, accept), reject(409, "busy")}, want: ok, took: time.Second, attempts: 2,
+			notices: []string{hedged},
+		},
+		"rejection beside a frozen server": {
+			servers: []handler{frozen, reject(409, "busy")}, want: "409busy", unknown: true, took: 500*ms + refusalGrace,
+			attempts: 2, notices: []string{hedged},
+		},
 		"rejection after a lost response": {
 			servers: []handler{hangUp, reject(409, "busy")}, want: "409busy", unknown: true, attempts: 2,
 		},

@@ -15,6 +15,9 @@ type Race[M, A any] struct {
 	Ask func(context.Context, M) A
 	// Asking, if set, runs on the caller's goroutine before each request.
 	Asking func(M)
+	// Enough, if set, runs on the caller's goroutine after each answer. Once it returns true, no other member is asked,
+	// and only the open requests are awaited.
+	Enough func() bool
 }
 
 // Answers yields the answers as they arrive, until all members have answered or ctx ends. If the loop goes on after an
@@ -26,9 +29,10 @@ func (r Race[M, A]) Answers(ctx context.Context) iter.Seq[A] {
 		answers := make(chan A, len(r.Members))
 		asked := 0
 		answered := 0
-		for answered < len(r.Members) && ctx.Err() == nil {
+		wanted := len(r.Members)
+		for answered < wanted && ctx.Err() == nil {
 			var slow <-chan time.Time
-			if asked < len(r.Members) {
+			if asked < wanted {
 				r.start(ctx, r.Members[asked], answers)
 				asked++
 				slow = time.After(r.Delay)
@@ -40,6 +44,9 @@ func (r Race[M, A]) Answers(ctx context.Context) iter.Seq[A] {
 				answered++
 				if !yield(answer) {
 					return
+				}
+				if r.Enough != nil && r.Enough() {
+					wanted = asked
 				}
 			}
 		}
