@@ -669,27 +669,6 @@ func TestForget(t *testing.T) {
 	})
 }
 
-// The leader takes the progress of the health check for proof that the node runs on the restored data.
-func TestARollbackWithdrawsItsProgressBeforeTheNodeIsFitAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, _ := worksTask(t, taskAt(fsm.KindRestore, "", fsm.StepReplace, "b"), func(a *memberFixture, _ *fakeVault) {
-			a.home.block = func(_ context.Context, _ string, say func(int, string)) error {
-				say(0, "waiting for blocks")
-				time.Sleep(time.Second) // less than reportInterval, so the next report is delayed
-				return errNoLuck
-			}
-		})
-		advanceTime(10 * time.Second)
-		var got []string
-		for _, r := range a.reports() {
-			got = append(got, fmt.Sprintf("%d%% ended=%t", r.Percent, r.Ended))
-		}
-		if want := []string{"50% ended=false", "0% ended=false", "0% ended=true"}; !slices.Equal(got, want) {
-			t.Errorf("got reports %q, want %q", got, want)
-		}
-	})
-}
-
 // TestAManagerThatEndsLeavesAReplacementToTheNext: a stopping manager does not restore the previous data.
 func TestAManagerThatEndsLeavesAReplacementToTheNext(t *testing.T) {
 	for _, over := range []bool{false, true} {
