@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/cluster"
+	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
@@ -34,10 +35,19 @@ func (w *world) Change(ctx context.Context, c fsm.Command, key string) (uint64, 
 	return r.Index, r.Err
 }
 
-func (w *world) TakeOver(ctx context.Context, key string) (uint64, error) {
+// HandoffGivingUp accepts only the number of the recorded final block.
+func (w *world) HandoffGivingUp(ctx context.Context, to string, block uint32, key string) (uint64, error) {
+	if state, _ := w.View(); block != state.Final.Num {
+		return 0, fsm.ErrHandoff
+	}
+	return w.Change(ctx, control.NewHandoff(to, "now", 0, now), key)
+}
+
+func (w *world) TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error) {
 	state, _ := w.View()
 	l, m := state.Lease, state.Members["a"]
 	g := fsm.Grant{Epoch: l.Epoch + 1, Holder: m.ID, Incarnation: m.Incarnation, First: l.Last + 1, Last: l.Last + 4}
+	g.Rollback = block != 0
 	if state.Yielded != nil {
 		return w.Change(ctx, fsm.Reclaim{Yield: state.Yielded.Index, Grant: &g}, key)
 	}

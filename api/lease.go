@@ -37,6 +37,9 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 	switch {
 	case err != nil:
 		return Response{}, err
+	case body.GiveUpBlock != 0 && (body.To == "" || body.At != "" || queue != 0):
+		return Response{}, badInput("a refused handoff names the member and the block",
+			`"give_up_block" needs "to", and cannot be combined with "at" or "queue"`)
 	case body.At != "" && (queue != 0 || r.URL.Query().Has("wait")):
 		return Response{}, badInput(
 			"a scheduled handoff waits a few minutes for other operations; follow it with: roundtable events --follow",
@@ -45,6 +48,9 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 		return s.scheduleHandoff(r, body)
 	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+		if body.GiveUpBlock != 0 {
+			return s.cfg.Control.HandoffGivingUp(ctx, body.To, body.GiveUpBlock, key)
+		}
 		if queue == 0 {
 			return s.cfg.Control.Handoff(ctx, body.To, body.When, key)
 		}
@@ -105,11 +111,13 @@ func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response
 
 // postTakeover grants the lease even though our producer recently signed blocks elsewhere.
 func (s *Server) postTakeover(r *Request) (Response, error) {
-	var body struct{}
+	var body wire.TakeoverRequest
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
 	}
-	index, err := r.Change(body, s.cfg.Control.TakeOver)
+	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		return s.cfg.Control.TakeOverGivingUp(ctx, body.GiveUpBlock, key)
+	})
 	return Response{Body: wire.TakenOver{Index: index, Lease: s.source.quickSnapshot().Lease()}}, err
 }
 

@@ -57,7 +57,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"ClusterVersion": wire.ClusterVersion{}, "MemberProgram": wire.MemberProgram{}, "Finalized": wire.Finalized{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
 		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{}, "Reserve": wire.Reserve{},
-		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
+		"TakeoverRequest": wire.TakeoverRequest{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
 		"MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
 		"LeaderMoved": wire.LeaderMoved{}, "ClusterConfig": wire.ClusterConfig{}, "ConfigRequest": wire.ConfigPatch{}, "ConfigSet": wire.ConfigSet{},
 		"MemberRequest": wire.MemberPatch{}, "MemberSet": wire.MemberSet{}, "Removed": wire.Removed{},

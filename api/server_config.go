@@ -42,7 +42,10 @@ type Control interface {
 	// Change proposes an operator's command.
 	Change(ctx context.Context, c fsm.Command, key string) (uint64, error)
 	Handoff(ctx context.Context, to, when, key string) (uint64, error)
-	TakeOver(ctx context.Context, key string) (uint64, error)
+	// HandoffGivingUp and TakeOverGivingUp let a node produce that lacks our blocks, if block is the one at stake. A
+	// takeover with block 0 gives up none.
+	HandoffGivingUp(ctx context.Context, to string, block uint32, key string) (uint64, error)
+	TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error)
 	// Yield hands production to a node outside the cluster, after the current window.
 	Yield(ctx context.Context, reason, key string) (uint64, error)
 

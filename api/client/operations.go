@@ -45,7 +45,12 @@ func (c *Client) CancelOperation(ctx context.Context, id string, opts ...Option)
 
 // TakeOver lets the cluster produce after Yield or "roundtable attach". The external node must have stopped signing.
 func (c *Client) TakeOver(ctx context.Context, opts ...Option) (wire.TakenOver, error) {
-	return call[wire.TakenOver](ctx, c, http.MethodPost, "/cluster/takeover", struct{}{}, opts)
+	return c.TakeOverWith(ctx, wire.TakeoverRequest{}, opts...)
+}
+
+// TakeOverWith is TakeOver with the options of a request.
+func (c *Client) TakeOverWith(ctx context.Context, req wire.TakeoverRequest, opts ...Option) (wire.TakenOver, error) {
+	return call[wire.TakenOver](ctx, c, http.MethodPost, "/cluster/takeover", req, opts)
 }
 
 // Yield hands production to a node outside the cluster. It returns when the lease has ended.

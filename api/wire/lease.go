@@ -79,6 +79,14 @@ type HandoffRequest struct {
 	When  string `json:"when,omitempty"`  // safe (default) or now
 	At    string `json:"at,omitempty"`    // RFC 3339 start time; default: immediately
 	Queue string `json:"queue,omitempty"` // how long to wait for another operation; default: fail if one is running
+	// GiveUpBlock lets To produce although its node lacks our blocks, which are then lost. It must be the number that the
+	// refusal of an ordinary handoff names.
+	GiveUpBlock uint32 `json:"give_up_block,omitzero"`
+}
+
+// TakeoverRequest is the body of POST /cluster/takeover.
+type TakeoverRequest struct {
+	GiveUpBlock uint32 `json:"give_up_block,omitzero"` // as in HandoffRequest
 }
 
 // TakenOver is the response to POST /cluster/takeover.

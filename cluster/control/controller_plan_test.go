@@ -99,11 +99,11 @@ func TestPlanLease(t *testing.T) {
 			c.s.Round.Windows = []fsm.Window{{First: 456, Due: 12, Signed: 1}}
 		}, "b", 105, "released"},
 		{"old data, and a handoff that told of newer", func(c change) { c.in.now, c.s.Lease.Released, c.s.LastBlock.Slot = 102, true, 600 }, "", 0, "slots behind what we signed"},
-		{"old data that an operator wants", func(c change) {
+		{"old data that an operator has restored", func(c change) {
 			c.in.now, c.s.Lease.Released = 102, true
 			c.s.Round.Windows = []fsm.Window{{First: 480, Due: 12, Signed: 12}}
 			c.s.Operations = restores(505, "c", false)
-		}, "c", 105, "released"},
+		}, "", 0, "slots behind what we signed"},
 		{"old data that nobody asked for", func(c change) {
 			c.in.now, c.s.Lease.Released = 102, true
 			c.s.Round.Windows = []fsm.Window{{First: 480, Due: 12, Signed: 12}}

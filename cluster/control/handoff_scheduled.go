@@ -59,9 +59,6 @@ func planScheduledHandoff(
 	_, known := s.Members[h.To]
 	_, parent := handoffInProgress(s)
 	start, _ := markIfVacant(NewHandoff(to, h.When, parent, now), s, peers, now) // a vacancy is handled below
-	if missingFinal(s, peers[to].Report) {
-		start.Vacant = false // a handoff planned before the outage is not consent to lose final blocks
-	}
 	switch {
 	case h.To != "" && !known:
 		return fsm.FireHandoff{ID: id, Skip: h.To + " is no longer a member"}, true

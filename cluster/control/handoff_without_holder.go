@@ -65,8 +65,8 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || (len(pastFork) > 0 && !slices.Contains(pastFork, to)) {
 			continue
 		}
-		if missingFinal(s, in.peers[to].Report) && !abandonsFinalBlock(in, o) {
-			return leaseDecision{reason: "the node of " + to + " lacks our last final block"}, true
+		if why := missingBlocksProblem(s, in.peers[to].Report, true); why != "" {
+			return leaseDecision{reason: Explain(to, why) + ": " + giveUpAdvice(s, to, in.peers[to].Report)}, true
 		}
 		if why := unsureReason(in, to); why != "" {
 			return leaseDecision{reason: why}, true
@@ -81,12 +81,6 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true
 	}
 	return leaseDecision{}, false
-}
-
-// abandonsFinalBlock reports whether a handoff is an operator's decision to abandon our last final block. That is the
-// case if it was requested while no member could sign, and no running node has that block.
-func abandonsFinalBlock(in leaseInput, o fsm.Operation) bool {
-	return o.Vacant && o.Parent == 0 && BestHead(in.state, in.peers) < finalSlot(in.state)
 }
 
 // markIfVacant sets Vacant on a handoff's start command if the lease is stranded, or refuses a handoff that is bound to

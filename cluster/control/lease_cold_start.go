@@ -14,16 +14,16 @@ import (
 // split permanently. The state records our last final block (lease_final_block.go). This file covers the few blocks
 // that no raft entry could record, because they were signed after the last extension, or before the first lease [L17].
 
-// unrecordedBlocksReason returns why a node with this head must not produce yet, or "". If a lease was never released,
+// mayLackUnrecordedBlocks reports whether a node with this head must not produce yet. If a lease was never released,
 // its holder may have signed every slot in it. Only the holder's node, or that of a member which followed the lease, can
 // show how many were signed.
-func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
+func mayLackUnrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) bool {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
-		return ""
+		return false
 	}
 	if keepsFailing(s.Members[l.Holder], peers[l.Holder]) {
-		return ""
+		return false
 	}
 	for id, m := range s.Members {
 		p := peers[id]
@@ -31,11 +31,27 @@ func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head cha
 			continue
 		}
 		if followedLease(m, p, l) || (id == l.Holder && p.Report.Head.Slot <= head) {
-			return ""
+			return false
 		}
 	}
-	return fmt.Sprintf("%[1]s could sign until %[2]s, so its node may have final blocks that the others lack; "+
-		"start %[1]s, or to abandon those blocks, run: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
+	return true
+}
+
+// unrecordedBlocksReason returns the wait that follows from mayLackUnrecordedBlocks, and how to end it; "" for none.
+func unrecordedBlocksReason(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
+	if !mayLackUnrecordedBlocks(s, peers, head) {
+		return ""
+	}
+	l := s.Lease
+	reason := fmt.Sprintf("%[1]s could sign until %[2]s, so its node may have final blocks that the others lack; start %[1]s",
+		l.Holder, chain.Clock(l.Last.UnixMilli()))
+	for _, id := range s.MemberIDs() {
+		p := peers[id]
+		if s.Members[id].MaySign() && hasHead(s, p) && p.Report.Head.Slot == head {
+			return reason + ", or to lose those blocks for good, run: " + giveUpCommand(s, id, p.Report)
+		}
+	}
+	return reason
 }
 
 // keepsFailing reports whether a member's node still cannot start coldStartSlots after its manager started. An
@@ -58,7 +74,7 @@ const coldStartSlots = 40
 // newerBlocksReason returns why a candidate has to wait for the blocks of another member's node, or "".
 func newerBlocksReason(in leaseInput, candidate string) string {
 	s := in.state
-	if why := unrecordedBlocksReason(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
+	if why := unrecordedBlocksReason(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" {
 		return why
 	}
 	if schedule := s.Round.Schedule; !in.mayWait || (len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours)) {

@@ -89,7 +89,8 @@ func TestColdStartAfterAPowerLoss(t *testing.T) {
 		{"only the standbys are back by then", 105, "b", absent, false, "b could sign until"},
 		{"a standby's host is still booting", 105, "a", absent, false, "waiting for a to start"},
 		{"the wait for a silent signer covers that", 110, "a", absent, false, ""},
-		{"an operator takes over", 105, "b", absent, true, ""},
+		{"an operator takes over", 105, "a", absent, true, ""},
+		{"a takeover gives up no block", 105, "b", absent, true, "--give-up-block"},
 		{"the standbys have blocks from after their start", 95, "b", absent, false, ""},
 		{"the standbys started before the lease", 80, "b", absent, false, ""},
 	} {

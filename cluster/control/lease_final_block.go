@@ -13,8 +13,8 @@ import (
 )
 
 // A node that produces while missing one of our final blocks splits the chain permanently. So the holder records our
-// last final block when it extends or releases the lease, and only an operator can give the lease to a node without
-// that block [L17].
+// last final block when it extends or releases the lease, and only a request that names that block gives the lease to a
+// node without it (lease_give_up.go) [L17].
 
 // supportsFinalBlock reports whether every member understands entries with a final block.
 func supportsFinalBlock(s *fsm.State) bool {
@@ -41,20 +41,24 @@ func missingFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Hea
 // behindStateReason describes how a member's node lags the blocks recorded in the state, or returns "". While a member
 // is signing, reports trail the state slightly, so the very last block is required only for a vacant lease.
 func behindStateReason(s *fsm.State, id string, r health.Report, now chain.Slot) string {
-	var problem string
-	switch {
-	case r.Forked:
-		problem = forkedReason(s)
-	case missingBlocks(s, r.Head) > maxLostSlots:
-		problem = fmt.Sprintf("its head is %d slots behind what we signed", lastSignedSlot(s)-r.Head.Slot)
-	case missingFinal(s, r) && vacant(s, now):
-		problem = fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
-	}
-	if problem == "" || restoredByOperator(s, id) {
+	problem := missingBlocksProblem(s, r, vacant(s, now))
+	if problem == "" {
 		return ""
 	}
-	return problem + ": start a node with newer data; to abandon those blocks, as in an agreed rollback, run: " +
-		"roundtable handoff " + id
+	return problem + ": " + giveUpAdvice(s, id, r)
+}
+
+// missingBlocksProblem describes the recorded blocks that a node lacks, or returns "".
+func missingBlocksProblem(s *fsm.State, r health.Report, needsLastFinal bool) string {
+	switch {
+	case r.Forked:
+		return forkedReason(s)
+	case missingBlocks(s, r.Head) > maxLostSlots:
+		return fmt.Sprintf("its head is %d slots behind what we signed", lastSignedSlot(s)-r.Head.Slot)
+	case needsLastFinal && missingFinal(s, r):
+		return fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
+	}
+	return ""
 }
 
 // missingBlocks returns an upper bound on the blocks between a head and the last one that we signed. Counting slots

@@ -25,19 +25,18 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 		change   func(*fsm.State)
 		forked   bool
 		refusal  string
-		rollback bool
 		failsFor chain.Slot // the last holder's node, since its manager started
 	}{
 		{name: "it has the block", change: func(s *fsm.State) { s.Final = blockOf(100) }},
-		{name: "one block short", change: func(s *fsm.State) { s.Final = blockOf(101) }, refusal: "roundtable handoff b"},
+		{name: "one block short", change: func(s *fsm.State) { s.Final = blockOf(101) }, refusal: "roundtable handoff b --give-up-block"},
 		{name: "on a fork", change: func(s *fsm.State) { s.Final = blockOf(99) }, forked: true, refusal: "on a fork"},
 		{name: "only a final window is known", refusal: "behind our last final block", change: func(s *fsm.State) {
 			s.Round.Windows, s.Round.Final = []fsm.Window{{First: 108, Signed: 1}}, []chain.Slot{108}
 		}},
 		{name: "the lease was not released", change: func(s *fsm.State) { s.Lease.Released = false }, refusal: "start a,"},
 		{name: "the last holder's node keeps failing", change: func(s *fsm.State) { s.Lease.Released = false }, failsFor: 41},
-		{name: "an operator's handoff", change: handoff(0), rollback: true},
-		{name: "an operation's handoff", change: handoff(8), refusal: "lacks our last final block"},
+		{name: "an operator's handoff", change: handoff(0), refusal: "behind our last final block"},
+		{name: "an operation's handoff", change: handoff(8), refusal: "behind our last final block"},
 	} {
 		s, peers := coldStart()
 		c.change(s)
@@ -46,9 +45,9 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 		changePeer(peers, "c", nodeIs("failed"))
 		changePeer(peers, "b", func(p *health.Peer) { p.Report.Forked = c.forked })
 		g, reason := PlanGrant(s, peers, 1000, timeOf(1000))
-		if (g == nil) != (c.refusal != "") || !strings.Contains(reason, c.refusal) || g != nil && g.Rollback != c.rollback {
-			t.Errorf("%s: got grant %+v with reason %q; want granted = %v, rollback = %v, a reason containing %q",
-				c.name, g, reason, c.refusal == "", c.rollback, c.refusal)
+		if (g == nil) != (c.refusal != "") || !strings.Contains(reason, c.refusal) || g != nil && g.Rollback {
+			t.Errorf("%s: got grant %+v with reason %q; want granted = %v, no rollback, a reason containing %q",
+				c.name, g, reason, c.refusal == "", c.refusal)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestWhoGetsAnExpiredLease(t *testing.T) {
 		}), "grant to a"},
 		"a node that an operator has restored": {func(c *scene) {
 			c.s.Final, c.s.Operations = blockOf(200), restores(150, "c", false)
-		}, "grant to c"},
+		}, "--give-up-block"},
 
 		"after a yield":       {yieldedFrom(105), "outside of this cluster"},
 		"taken back":          {all(yieldedFrom(105), takingOver), "grant to"},
@@ -58,8 +58,8 @@ func leaseOutcome(c *scene) string {
 	return d.reason
 }
 
-func TestOnlyARestoreThatTookEffectGivesUpFinalBlocks(t *testing.T) {
-	const granted, heldBack = "grant to c", "behind our last final block"
+func TestNoRestoreGivesUpFinalBlocks(t *testing.T) {
+	const heldBack = "behind our last final block"
 	restore := func(outcome fsm.Outcome, step string, part fsm.Part) func(*scene) {
 		return func(c *scene) {
 			part.Member = "c"
@@ -74,10 +74,10 @@ func TestOnlyARestoreThatTookEffectGivesUpFinalBlocks(t *testing.T) {
 		"asked for":             {restore(fsm.Running, fsm.StepValidate, fsm.Part{}), heldBack},
 		"fetched":               {restore(fsm.Running, fsm.StepFetch, fsm.Part{Percent: 100, Ended: 1}), heldBack},
 		"not yet replaced":      {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 10}), heldBack},
-		"its node is checked":   {checking, granted},
+		"its node is checked":   {checking, heldBack},
 		"being canceled":        {all(checking, func(c *scene) { c.s.Operations[0].Task.Cancel = true }), heldBack},
 		"its check has failed":  {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 50, Ended: 1, Fault: "no"}), heldBack},
-		"done":                  {restore(fsm.Done, fsm.StepReplace, fsm.Part{Percent: 100, Ended: 1}), granted},
+		"done":                  {restore(fsm.Done, fsm.StepReplace, fsm.Part{Percent: 100, Ended: 1}), heldBack},
 		"failed before a fetch": {restore(fsm.Failed, fsm.StepFetch, fsm.Part{}), heldBack},
 		"failed":                {restore(fsm.Failed, fsm.StepReplace, answers), heldBack},
 		"canceled":              {restore(fsm.Canceled, fsm.StepReplace, answers), heldBack},
@@ -90,7 +90,7 @@ func TestTheRangeOfAGrant(t *testing.T) {
 		"a failover":     {unchanged, "110 to 112, rollback false"},
 		"a takeover":     {takingOver, "111 to 112"},
 		"before a yield": {yieldedFrom(112), "110 to 111"},
-		"a forked node, while no final block is recorded": {onFork("b"), "rollback false"},
+		"a forked node":  {all(onFork("b"), finalAt(100)), "rollback false"},
 	}.check(t, atSlot(110), func(c *scene) string {
 		g := newGrant(c.input(), "b")
 		return fmt.Sprintf("%d to %d, rollback %t", g.First, g.Last, g.Rollback)
@@ -199,7 +199,7 @@ func TestAVacancyIsExplained(t *testing.T) {
 			c.peer("b", func(p *health.Peer) { p.Report.At += 2000 })
 		}), "timedatectl"},
 		"the holder may have more blocks": {
-			all(startedAt(108, "a", "b", "c"), dead("a"), headOf("b", 100), headOf("c", 100)), `" "` + takeOverCommand + `"`},
+			all(startedAt(108, "a", "b", "c"), dead("a"), headOf("b", 100), headOf("c", 100)), `roundtable handoff b --give-up-block 101" ""`},
 		"nobody may take over by itself": {allParked, handoffCommand + "a"},
 		"and the first one is dead":      {all(allParked, dead("a"), dead("b"), dead("c")), `" ""`},
 		"and all lack a final block":     {all(allParked, func(c *scene) { c.s.Final = blockOf(200) }), `" ""`},

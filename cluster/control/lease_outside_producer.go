@@ -163,6 +163,11 @@ const takeOverTimeout = 5 * time.Second
 // other node is stopped. If the newest such block is recent, it first waits until our slots pass without a block;
 // ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
+	return m.TakeOverGivingUp(ctx, 0, key)
+}
+
+// TakeOverGivingUp is TakeOver for nodes that lack our blocks, if block is the one at stake. 0 gives up none.
+func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error) {
 	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)
 	defer cancel()
 	for {
@@ -171,9 +176,10 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 		f, seen := foreignBlock(s, in.peers, in.now)
 		if !seen || f.Slot+nextBlockSlots < in.now {
 			in.takeOver = true
+			in.giveUp = giveUp{block: block}
 			d := planLease(in)
 			if d.grant == nil && (s.Yielded == nil || d.cause != LeaseHeld) {
-				return 0, refuseTakeOver(d.reason, "")
+				return 0, refuseTakeOver(d.reason, takeOverHint(in))
 			}
 			if seen && d.grant != nil {
 				text := fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOverPrefix, f.Num, f.Slot)

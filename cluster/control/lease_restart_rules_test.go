@@ -40,8 +40,8 @@ func TestWhoseBlocksACandidateWaitsFor(t *testing.T) {
 		"not a node that fails":            {all(nodeOf("c", "failed"), headOf("c", 103)), ""},
 		"a node that has restarted":        {all(startedAt(50, "c"), replacedProcess("c"), headOf("c", 103)), "blocks of c"},
 		"before the very first lease":      {all(noLeaseYet, startedAt(0, "a"), headOf("c", 103)), "blocks of c"},
-		"not a dead holder, in a takeover": {
-			all(dead("a"), takingOver, func(c *scene) { c.s.Lease.Released = false }), ""},
+		"a dead holder, even in a takeover": {
+			all(dead("a"), takingOver, func(c *scene) { c.s.Lease.Released = false }), "start a, or"},
 	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.in.mayWait = true }), func(c *scene) string {
 		return newerBlocksReason(c.input(), "b")
 	})

@@ -25,12 +25,9 @@ func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (r
 	switch {
 	case d.grant != nil:
 		return "", "", d.cause
-	case d.coldStart && unrecordedBlocksReason(s, peers, BestHead(s, peers)) != "":
-		d.command = takeOverCommand
 	case d.cause == LeaseNoCandidate:
 		for _, c := range Rank(s, peers, at, true) {
-			// A handoff to a node that is behind would discard final blocks, so a hint must not suggest it.
-			if c.Fit && behindStateReason(s, c.ID, peers[c.ID].Report, in.now) == "" {
+			if c.Fit && lostBlocksReason(s, peers, c.ID, in.now) == "" {
 				return d.reason, handoffCommand + c.ID, d.cause
 			}
 		}

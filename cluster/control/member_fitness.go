@@ -12,7 +12,6 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/feature/hardfork"
-	"roundtable/internal/feature/opstep"
 	"roundtable/internal/feature/serving"
 	"roundtable/internal/feature/trial"
 )
@@ -310,29 +309,6 @@ func lastSignedSlot(s *fsm.State) chain.Slot {
 		}
 	}
 	return last
-}
-
-// restoredByOperator reports whether an operator restored a member's node some time after signing stopped, which
-// implies consent to lose newer blocks. A node restored while we were signing must catch up first.
-func restoredByOperator(s *fsm.State, id string) bool {
-	return slices.ContainsFunc(s.Remembered(), func(o fsm.Operation) bool {
-		if o.Kind != fsm.KindRestore || o.Task == nil || o.Task.Member != id || o.Task.Auto {
-			return false
-		}
-		signingHadStopped := chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots
-		return signingHadStopped && restoreTookEffect(o)
-	})
-}
-
-// restoreTookEffect reports whether a restore's node runs on the restored data. That is so before the restore is done:
-// its health check waits for new blocks, which this node may have to produce itself.
-func restoreTookEffect(o fsm.Operation) bool {
-	if o.Outcome != fsm.Running {
-		return o.Outcome == fsm.Done
-	}
-	step := o.Current()
-	part, _ := step.Part(o.Task.Member)
-	return step.Name == fsm.StepReplace && part.Percent >= opstep.NodeAnswersPercent && part.Fault == "" && !o.Task.Cancel
 }
 
 // CompareBool sorts false before true.

@@ -13,7 +13,8 @@ import (
 )
 
 func takeoverCommand() *cobra.Command {
-	return withYes(remote(&cobra.Command{
+	var req wire.TakeoverRequest
+	cmd := withYes(remote(&cobra.Command{
 		Use: "takeover", Short: "Start producing, or take over from a node outside the cluster", Args: cobra.NoArgs,
 		Long: `Starts production in this cluster after a node outside it has been producing.
 
@@ -28,7 +29,10 @@ can tell, or after a slot was signed twice, you must type "stopped" rather than 
 the prompt in all cases.
 
 A cluster that was down and restarts without one of its members also waits for this command. First
-make sure that nobody ran "roundtable recover" on the missing member.`,
+make sure that nobody ran "roundtable recover" on the missing member.
+
+A takeover is refused if the nodes lack final blocks, or may lack them. --give-up-block works as it
+does for "roundtable handoff".`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports any error
@@ -47,10 +51,12 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 		if err != nil {
 			return err
 		}
-		return change(cmd.Context(), con, cl.TakeOver, func(w *term.Printer, v wire.TakenOver) {
+		return change(cmd.Context(), con, bind(cl.TakeOverWith, req), func(w *term.Printer, v wire.TakenOver) {
 			w.Line("%s starts producing at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
 		})
 	}))
+	giveUpBlockFlag(cmd, &req.GiveUpBlock)
+	return cmd
 }
 
 // takeoverQuestion returns the prompt. Unless the outside node is known to be inactive, it also returns a word that the

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/feature/basechoice"
@@ -281,7 +283,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		func() error { return c.backups.Replace(limitCtx, t, j.reportFirstHalf) })
 	if err == nil {
 		c.pauseAt(limitCtx, "prove "+j.step)
-		err = j.withCause(limitCtx, c.awaitHealthy(limitCtx, j.reportSecondHalf))
+		err = j.withCause(limitCtx, c.awaitRestoredNode(limitCtx, j))
 	}
 	if !workStarted || errors.Is(context.Cause(ctx), context.Canceled) { // on shutdown, the next process retries
 		return "", err
@@ -289,7 +291,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	keep, cancelSettle := c.withNodeStallTimeout(context.WithoutCancel(ctx), rollbackTimeout+c.limit(0))
 	defer cancelSettle()
 	if err != nil {
-		if back := c.restorePreviousData(ctx, keep, j, t); back != nil {
+		if back := c.restorePreviousData(keep, j, t); back != nil {
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
 		err = fmt.Errorf("%w; its node has its previous data again", err)
@@ -310,9 +312,19 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	return "restored from backup " + t.Backup, nil
 }
 
+// awaitRestoredNode is the health check of a restore. That needs new blocks, and a node that lacks ours produces none
+// until an operator gives those up, so the progress names that request.
+func (c *taskMember) awaitRestoredNode(ctx context.Context, j *stepRun) error {
+	return c.awaitHealthy(ctx, func(percent int, text string) {
+		s, _ := c.cluster.View()
+		advice := control.LostBlocksAdvice(s, c.cluster.Peers(), c.id, chain.SlotAt(c.now().UnixMilli()))
+		j.reportSecondHalf(percent, cmp.Or(advice, text))
+	})
+}
+
 // restorePreviousData rolls back a restore. It first releases the lease, which this member may have been granted before
-// its health check if no other member could produce. The rollback runs under keep, which outlasts the step's ctx.
-func (c *taskMember) restorePreviousData(ctx, keep context.Context, j *stepRun, t BackupTask) error {
+// its health check if no other member could produce. The rollback runs under keep, which outlasts the step.
+func (c *taskMember) restorePreviousData(keep context.Context, j *stepRun, t BackupTask) error {
 	c.stopMu.Lock()
 	defer c.stopMu.Unlock()
 	c.lease.SetNodeBusy(true)
@@ -324,22 +336,7 @@ func (c *taskMember) restorePreviousData(ctx, keep context.Context, j *stepRun, 
 			c.log.Warn("releasing the lease failed; the gate is closed", logkey.Err, err)
 		}
 	}
-	err := c.backups.Settle(keep, t, true)
-	c.awaitWithdrawnProgress(ctx, j)
-	return err
-}
-
-// awaitWithdrawnProgress waits until the state no longer says that the node runs on the restored data. Until then, the
-// leader would take the restore for consent to give up final blocks, and grant the lease to a node with its old data.
-func (c *taskMember) awaitWithdrawnProgress(ctx context.Context, j *stepRun) {
-	for {
-		s, _ := c.cluster.View()
-		o, _ := s.Operation(j.op)
-		part, _ := o.Current().Part(c.id)
-		if part.Percent < opstep.NodeAnswersPercent || !control.Sleep(ctx, stopPollInterval) {
-			return
-		}
-	}
+	return c.backups.Settle(keep, t, true)
 }
 
 // sweep deletes failed and expired backups according to the state at the start of the step; nothing is added to the

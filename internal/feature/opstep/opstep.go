@@ -17,10 +17,6 @@ type Traits struct {
 	PausesOnHolder bool // in a backup operation, it pauses while its member holds the lease
 }
 
-// NodeAnswersPercent is the progress that a member reports in a step that stops its node, once the work is done and
-// the node answers again. The rest is the health check. Members of all versions must agree on it.
-const NodeAnswersPercent = 50
-
 // table has a row for each fsm.Step constant, keyed by value.
 var table = map[string]Traits{
 	"queued":   {Leader: true, Waits: true},
