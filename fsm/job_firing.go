@@ -275,7 +275,7 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 	switch {
 	case c.Item != "":
 		if i := j.itemIndex(c.Item); i < 0 || !j.Items[i].Expired(e.At) || c.Skip != "" {
-			return Trigger{}, ErrJobStale.with("%q has no expired item %q", c.ID, c.Item)
+			return Trigger{}, ErrJobStale.with("%q has no such expired item", c.ID)
 		}
 		return Trigger{Kind: TriggerRemoval, At: e.At, Subject: c.Item}, nil
 	case c.Queued != 0:

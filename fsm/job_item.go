@@ -132,7 +132,7 @@ func (c ForgetItem) apply(s *State, _ Entry) error {
 	}
 	i := j.itemIndex(c.Item)
 	if i < 0 {
-		return ErrJobStale.with("%q has no item %q", c.ID, c.Item)
+		return ErrJobStale.with("%q has no such item", c.ID)
 	}
 	j.dropItem(i)
 	s.putJob(j)

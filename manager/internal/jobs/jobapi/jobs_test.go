@@ -3,6 +3,7 @@ package jobapi
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -166,4 +167,33 @@ func TestAnyMemberServesTheLogs(t *testing.T) {
 			t.Error(got)
 		}
 	})
+}
+
+func TestAReaderSeesNeitherStateNorPlaces(t *testing.T) {
+	const secret = "Planted4711"
+	w := newWorld(t)
+	w.addRange()
+	w.fire()
+	w.apply(fsm.PutWorker{Name: "w1", Can: []string{"index"}})
+	attempt := w.apply(fsm.StartAttempt{ID: "index", Firing: 1, Piece: 1, On: fsm.Runner{Worker: "w1"}})
+	w.apply(fsm.ReportAttempt{
+		ID: "index", Attempt: attempt, Order: 1, State: `"` + secret + `"`, Items: []fsm.Item{{Place: secret, Expires: 1}},
+		End: fsm.EndLater,
+	})
+	w.apply(fsm.CancelFiring{ID: "index", Firing: 1, Outcome: fsm.JobCanceled})
+	w.apply(fsm.FireJob{ID: "index", Revision: w.job().Revision, Firing: 2, Item: secret})
+
+	// The list and the job each have the state and the item that is being removed.
+	for role, want := range map[string]int{fsm.RoleRead: 0, fsm.RoleOperate: 5} {
+		w.addToken(role, role)
+		c := w.client(role, "a")
+		list, listErr := c.Jobs(t.Context())
+		job, jobErr := c.Job(t.Context(), "index")
+		items, itemsErr := c.JobItems(t.Context(), "index")
+		all, err := json.Marshal([]any{list, job, items})
+		must(t, errors.Join(listErr, jobErr, itemsErr, err))
+		if got := strings.Count(string(all), secret); got != want || len(items) != 1 {
+			t.Errorf("%s sees the secret %d times, want %d: %s", role, got, want, all)
+		}
+	}
 }

@@ -9,15 +9,31 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/lib/redact"
 )
 
-func (s *server) list(*api.Request) (api.Response, error) {
+// seesJobData reports whether a client may see jobs' states and their items' places, which may contain any secret.
+func seesJobData(r *api.Request) bool { return r.Require(wire.Operate) == nil }
+
+// visibleTo returns a job without what the client may not see.
+func visibleTo(r *api.Request, v wire.Job) wire.Job {
+	if seesJobData(r) {
+		return v
+	}
+	v.State = nil
+	if v.Firing != nil && v.Firing.Trigger == fsm.TriggerRemoval {
+		v.Firing.Subject = redact.Hidden
+	}
+	return v
+}
+
+func (s *server) list(r *api.Request) (api.Response, error) {
 	state := s.state()
 	peers := s.cluster.Peers()
 	now := s.now()
 	list := wire.JobList{Jobs: []wire.Job{}, Refused: refusedFiles(state)}
 	for _, id := range slices.Sorted(maps.Keys(state.Jobs)) {
-		list.Jobs = append(list.Jobs, jobView(state, peers, state.Jobs[id], now))
+		list.Jobs = append(list.Jobs, visibleTo(r, jobView(state, peers, state.Jobs[id], now)))
 	}
 	return api.Response{Body: list}, nil
 }
@@ -27,7 +43,7 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
 	if err == nil {
-		v := jobView(state, s.cluster.Peers(), j, s.now())
+		v := visibleTo(r, jobView(state, s.cluster.Peers(), j, s.now()))
 		s.addBlockRange(r.Context(), j, v.Firing)
 		return api.Response{Body: v}, nil
 	}
@@ -58,6 +74,9 @@ func (s *server) items(r *api.Request) (api.Response, error) {
 	j, err := findJob(s.state(), r.PathValue("id"))
 	list := []wire.JobItem{}
 	for _, i := range slices.Backward(j.Items) {
+		if !seesJobData(r) {
+			i.Place = redact.Hidden
+		}
 		list = append(list, wire.JobItem{
 			Place: i.Place, Member: i.Member, Size: i.Size, From: i.First, To: i.Last,
 			Created: wire.FormatMillis(i.Created), Expires: wire.FormatMillis(i.Expires),

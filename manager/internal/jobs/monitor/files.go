@@ -40,10 +40,25 @@ func (j job) checkVersions() {
 func (j job) reportMissingFile() {
 	id := j.Spec.ID
 	alert := j.add(wire.AlertJobFileMissing, "no member has the file of job %s", id)
+	if refusers := j.membersThatRefuseTheFile(); len(refusers) > 0 {
+		alert.Detail(" in use, so it cannot run: it was refused by %s", strings.Join(refusers, ", "))
+		return
+	}
 	if older := slices.Sorted(maps.Keys(j.Files)); len(older) > 0 {
 		alert.Detail(" that was last in effect, so it cannot run: restore that %s.toml, "+
 			"or touch the older one on %s to use it", id, strings.Join(older, " or "))
 		return
 	}
 	alert.Detail(", so it cannot run: restore %s.toml, or remove the job", id)
+}
+
+func (j job) membersThatRefuseTheFile() (members []string) {
+	isJobFile := func(f fsm.FileFault) bool { return f.File == j.Spec.ID+".toml" }
+	for member, host := range j.snapshot.State.JobHosts {
+		if slices.ContainsFunc(host.Faults, isJobFile) {
+			members = append(members, member)
+		}
+	}
+	slices.Sort(members)
+	return members
 }

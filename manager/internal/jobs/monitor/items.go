@@ -39,7 +39,10 @@ func (j job) checkRemovals() {
 		problem = "member " + first.Member + " is not alive"
 	}
 	d := j.add(wire.AlertJobItemStuck, "job %s cannot remove an expired item", j.Spec.ID).
-		Detail(", %s", first.Name()).SinceAbout(first.Expires)
+		SinceAbout(first.Expires).Hint("roundtable job items %s", j.Spec.ID) // a place may contain a secret
+	if first.Member != "" {
+		d.Detail(" on %s", first.Member)
+	}
 	if stuck > 1 {
 		d.Detail(", and %d more", stuck-1)
 	}

@@ -204,10 +204,10 @@ var ruleCases = []struct {
 			{Place: "a", Member: "m2", Expires: ago(time.Minute), Failures: 3},
 			{Place: "b", Member: "m2", Expires: ago(time.Minute), Failures: 3, Problem: "read-only"},
 		}
-	}, "warning job_item_stuck: job feed cannot remove an expired item, m2:a, and 1 more: read-only"},
+	}, "warning job_item_stuck: job feed cannot remove an expired item on m2, and 1 more: read-only"},
 	{"an item on a lost member", func(s snapshot, j jobState) {
 		j.Items, s.Peers["m2"] = []fsm.Item{{Place: "a", Member: "m2", Expires: ago(day)}}, health.Peer{}
-	}, "warning job_item_stuck: job feed cannot remove an expired item, m2:a: member m2 is not alive"},
+	}, "warning job_item_stuck: job feed cannot remove an expired item on m2: member m2 is not alive"},
 	{"a month of hourly items", func(_ snapshot, j jobState) { addItems(j, 720, 40) }, ""},
 	{"too many items", func(_ snapshot, j jobState) { addItems(j, 900, 4) },
 		"warning job_items_full: the list of the jobs' items is nearly full, at 88 %: job feed has 900 of the 900"},
@@ -272,5 +272,15 @@ func TestAJobThatNeverRanBecomesAWarning(t *testing.T) {
 		if len(list) != 1 || (list[0].Severity == wire.Warning) != (waited == maxStartDelay) {
 			t.Fatalf("after %s: %+v", waited, list)
 		}
+	}
+}
+
+func TestARefusedFileIsNotCalledLost(t *testing.T) {
+	s, j := world()
+	j.Files = nil
+	s.State.JobHosts = map[string]fsm.JobHost{"m2": {Faults: []fsm.FileFault{{File: "feed.toml", Problem: "why"}}}}
+	list := evaluate(newTracker(t), s, j)
+	if len(list) != 2 || list[0].Code != wire.AlertJobFileRefused || !strings.HasSuffix(list[1].Text, "refused by m2") {
+		t.Errorf("got %+v, want the refusal, and no advice to restore or remove the job", list)
 	}
 }
