@@ -31,7 +31,7 @@ var Unconfined = sync.OnceValue(func() string {
 
 // start runs the program in a confined child and returns its pid, which is also its process group. The calling
 // goroutine must stay on its thread, because the child dies with that thread. Protections that the host does not
-// support are skipped (see Unconfined); the others must succeed.
+// support are skipped, which the job's file has allowed (see Executor.plan); the others must succeed.
 //
 // The child waits for this process to set the limits and rules that require its pid. Then it confines itself and execs
 // the program.

@@ -159,3 +159,17 @@ func TestACommandHasNoPrivileges(t *testing.T) {
 	t.Cleanup(func() { _ = other.Wait() })
 	r.expectFailure(t, r.shell(t.Context(), `kill -0 "$1"`, strconv.Itoa(other.Process.Pid)), "not permitted")
 }
+
+func TestAHostThatCannotConfineRunsOnlyWhatIsAllowed(t *testing.T) {
+	before := Unconfined
+	Unconfined = func() string { return "the kernel has no Landlock" }
+	t.Cleanup(func() { Unconfined = before })
+	for allowed, want := range map[bool]fsm.Ending{false: fsm.EndError, true: fsm.EndFinal} {
+		r := newRig(t)
+		r.command.AllowUnconfined = allowed
+		expect(t, r.run(t.Context(), "touch", "started"), want, "")
+		if _, err := os.Stat(filepath.Join(r.work, "started")); (err == nil) != allowed {
+			t.Errorf("allowed %t: the command's file: %v", allowed, err)
+		}
+	}
+}

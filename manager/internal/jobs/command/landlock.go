@@ -72,7 +72,7 @@ type ruleset struct {
 func newRuleset(rules []rule) (ruleset, error) {
 	version, err := landlockVersion()
 	if err != nil {
-		return ruleset{}, nil //nolint:nilerr // Unconfined reports it
+		return ruleset{}, nil //nolint:nilerr // the job's file has allowed it
 	}
 	attr := handledAccess(version)
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0)

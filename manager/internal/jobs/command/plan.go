@@ -51,6 +51,9 @@ func (e *Executor) Check(c spec.Command, dir string) (program string, err error)
 // plan decides what the launcher runs, and with which rights. It rejects a program that could not start.
 func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, error) {
 	p := plan{Args: args, Dir: dir, Memory: cmp.Or(c.Memory, defaultMemory)}
+	if err := c.CheckConfinement(Unconfined()); err != nil {
+		return p, err
+	}
 	if len(p.Args) == 0 {
 		return p, errors.New(`the job's file has no program for removals; set "remove" in [command]`)
 	}

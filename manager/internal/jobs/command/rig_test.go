@@ -96,6 +96,7 @@ func rigIn(root string) *rig {
 	home := filepath.Join(root, "home")
 	return &rig{
 		root: root, home: home, work: filepath.Join(home, "jobs", "work", "j"), patience: time.Hour,
+		command: spec.Command{AllowUnconfined: true}, // most tests do not depend on the kernel
 		guard:   Guard{Secrets: []string{home}, Jobs: filepath.Join(home, "jobs.d")},
 		request: wire.Work{Job: "j", Firing: 1, Attempt: 7},
 	}

@@ -157,7 +157,7 @@ func (f *Files) observeFile(name string, r fileContent, accept int) {
 		s.scans = 0
 		s.undated = accept == scansAtStart && time.Until(r.modified) > chaintime.Tolerance
 		if r.err == nil {
-			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
+			s.job, s.problem = f.parseRunnable(id, r.text)
 		}
 	}
 	s.scans++
@@ -176,6 +176,19 @@ func (f *Files) observeFile(name string, r fileContent, accept int) {
 		s.fault = s.problem
 		f.drop(id)
 	}
+}
+
+// parseRunnable parses a file, and rejects a command that this host may not run. The cluster gives attempts only to
+// the members that have accepted a job's file.
+func (f *Files) parseRunnable(id string, text []byte) (Job, *Error) {
+	job, problem := parse(id, text, f.cfg.Dir)
+	if problem != nil || job.Command == nil {
+		return job, problem
+	}
+	if err := job.Command.CheckConfinement(f.cfg.Unconfined()); err != nil {
+		return Job{}, &Error{File: id + extension, Cause: err.Error()}
+	}
+	return job, nil
 }
 
 func (f *Files) drop(id string) {

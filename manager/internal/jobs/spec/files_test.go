@@ -34,9 +34,10 @@ type group struct {
 
 type member struct {
 	*group
-	id, dir string
-	files   *Files
-	stop    func()
+	id, dir  string
+	confines bool
+	files    *Files
+	stop     func()
 }
 
 // inGroup runs a test in virtual time with the members a and b.
@@ -47,7 +48,7 @@ func inGroup(t *testing.T, test func(g *group, a, b *member)) {
 		var members []*member
 		for _, id := range []string{"a", "b"} {
 			g.state.Members[id] = fsm.Member{ID: id, EntryVersion: fsm.EntryVersion}
-			m := &member{group: g, id: id, dir: filepath.Join(t.TempDir(), "jobs.d")}
+			m := &member{group: g, id: id, confines: true, dir: filepath.Join(t.TempDir(), "jobs.d")}
 			g.must(os.Mkdir(m.dir, 0o700))
 			members = append(members, m)
 		}
@@ -63,7 +64,12 @@ func inGroup(t *testing.T, test func(g *group, a, b *member)) {
 func (m *member) start() {
 	m.files = NewFiles(Config{
 		Dir: m.dir, Member: m.id, Cluster: m, Log: slog.New(slog.NewTextHandler(m.group, nil)),
-		Unconfined: func() string { return "old kernel" },
+		Unconfined: func() string {
+			if m.confines {
+				return ""
+			}
+			return "old kernel"
+		},
 		FirstDue: func(s fsm.JobSpec) (int64, error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -197,7 +203,8 @@ func TestNothingIsProposedWithoutJobs(t *testing.T) {
 }
 
 func TestAFileIsAddedChangedAndWithdrawn(t *testing.T) {
-	inGroup(t, func(g *group, a, _ *member) {
+	inGroup(t, func(g *group, a, b *member) {
+		b.loseConfinement()
 		a.write("x.toml", every("1m"))
 		g.expect("a job.put", "a job.host", "b job.host")
 		a.expectRuns("x", time.Minute)
@@ -533,5 +540,37 @@ func TestFilesWaitForALeaderAndAHead(t *testing.T) {
 		g.locked(func() { g.noHead = nil })
 		g.expect("a job.put", "a job.host", "b job.host")
 		a.expectRuns("x", time.Minute)
+	})
+}
+
+// loseConfinement restarts the member on a kernel that cannot confine commands.
+func (m *member) loseConfinement() {
+	m.stop()
+	m.confines = false
+	m.start()
+}
+
+func TestAMemberThatCannotConfineLeavesACommandToOthers(t *testing.T) {
+	const command = "[command]\nrun = [\"true\"]\n"
+	inGroup(t, func(g *group, a, b *member) {
+		for _, m := range []*member{a, b} {
+			m.write("plain.toml", command)
+			m.write("allowed.toml", command+"allow_unconfined = true\n")
+			m.write("worker.toml", "[worker]\n")
+		}
+		g.settle()
+		b.loseConfinement()
+		g.settle()
+		for id, wantOnB := range map[string]bool{"plain": false, "allowed": true, "worker": true} {
+			_, usable := b.files.Lookup(id)
+			if j := g.job(id); !j.HasFile("a") || j.HasFile("b") != wantOnB || usable != wantOnB {
+				g.t.Errorf("%s: got the files %v and usable on b %t, want %t", id, j.Files, usable, wantOnB)
+			}
+		}
+		state, _ := g.View()
+		faults := state.JobHosts["b"].Faults
+		if len(faults) != 1 || faults[0].File != "plain.toml" || !strings.Contains(faults[0].Problem, "old kernel") {
+			g.t.Errorf("got the faults %+v, want one that names the cause", faults)
+		}
 	})
 }

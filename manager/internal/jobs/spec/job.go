@@ -130,7 +130,7 @@ func readCommand(t table) *Command {
 		Run: readProgram(t, "run"), Remove: readProgram(t, "remove"), Env: readEnv(t),
 		Read: readPaths(t, "read"), Write: readPaths(t, "write"),
 		Memory: t.size("memory", defaultMemory, 1<<20), Output: t.size("output", 0, 1<<10),
-		NoReports: t.has("reports") && !t.flag("reports"),
+		NoReports: t.has("reports") && !t.flag("reports"), AllowUnconfined: t.flag("allow_unconfined"),
 	}
 }
 

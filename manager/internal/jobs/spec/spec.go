@@ -42,6 +42,17 @@ type Command struct {
 	Output uint64   // bytes per attempt; 0 means no limit
 
 	NoReports bool `json:",omitempty"` // stdout is not parsed; omitempty preserves older files' digests
+	// AllowUnconfined lets a host run the program even if it cannot keep it from the manager's keys.
+	AllowUnconfined bool `json:",omitempty"`
+}
+
+// CheckConfinement returns an error if a host may not run the command. unconfined is why that host cannot confine
+// commands, or "".
+func (c *Command) CheckConfinement(unconfined string) error {
+	if unconfined == "" || c.AllowUnconfined {
+		return nil
+	}
+	return fmt.Errorf("this host cannot confine commands, and [command] lacks allow_unconfined = true: %s", unconfined)
 }
 
 // Parse parses the file for the job with the given id. The command's relative paths, and arguments such as "./feed.py",
