@@ -32,7 +32,7 @@ type Reader struct {
 	StartBlock int `toml:"start_block" change:"manager"`
 	// last block to keep; once it is final and uploaded, the node is stopped; 0: never stop
 	StopBlock int `toml:"stop_block" change:"live"`
-	// include contracts' console output in the blocks; any account can then stop the node. `init` writes false
+	// include contracts' console output in the blocks; any account can then stop the node
 	Console bool `toml:"console" change:"manager"`
 	// also upload each block as a one-block file, for Firehose's relayer or merger
 	OneBlocks bool `toml:"one_blocks" change:"live"`
@@ -47,7 +47,7 @@ type Reader struct {
 }
 
 var defaultReader = Reader{
-	TLS: true, Auth: true, Console: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000,
+	TLS: true, Auth: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000,
 }
 
 const (

@@ -23,7 +23,7 @@ func TestAReaderNeedsOneLine(t *testing.T) {
 	}
 	want := Reader{
 		Store: "file://" + dir + "/reader/store?create_dir=true", Listen: "127.0.0.1:10015", TLS: true, Auth: true,
-		ChainName: "demo", Console: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000,
+		ChainName: "demo", MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000,
 	}
 	if d := cmp.Diff(want, c.Reader); d != "" {
 		t.Error(d)

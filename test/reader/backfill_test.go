@@ -59,7 +59,7 @@ func TestBackfill(t *testing.T) {
 	files.Write(t, filepath.Join(dir, "ranges.jsonl"), string(lines))
 	files.Write(t, filepath.Join(dir, "nodeos.ini"), settings)
 	backfill := func(index int, nodeos string) *exec.Cmd {
-		return command("backfill", "ranges.jsonl", "--index", strconv.Itoa(index), "--out", "store", "--console",
+		return command("backfill", "ranges.jsonl", "--index", strconv.Itoa(index), "--out", "store",
 			"--nodeos", cmp.Or(nodeos, filepath.Join(built, "simnodeos")), "--nodeos-config", "nodeos.ini",
 			"--peer", r.Members[0].P2P())
 	}

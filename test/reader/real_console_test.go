@@ -33,7 +33,7 @@ func talker() []byte {
 }
 
 func TestAContractThatPrintsTooMuchOnARealChain(t *testing.T) {
-	c := newRealChain(t, "console = false\n", "")
+	c := newRealChain(t, "", "console = true\n")
 	quiet, stuck := c.readers[0], c.readers[1]
 	install := action("eosio", "setcode", func(p *tx.Packer) {
 		p.Name("alice")
@@ -50,7 +50,7 @@ func TestAContractThatPrintsTooMuchOnARealChain(t *testing.T) {
 	stuck.awaitAlert(wire.AlertReaderSetting, true)
 
 	c.Stop(stuck.reader)
-	box.EditConfig(t, stuck.reader, map[string]string{`\[reader\]\n`: "[reader]\nconsole = false\n"})
+	box.EditConfig(t, stuck.reader, map[string]string{`console = true`: "console = false"})
 	box.Must(t, c.StartMember(stuck.reader))
 	if s := stuck.await("a later block", passed); s.Advice != "" || len(s.Gaps) > 0 {
 		t.Errorf("without the console: %+v", s)

@@ -63,7 +63,7 @@ func (c *realChain) convert(t *testing.T, blocks string, last uint32, args ...st
 	cmd := exec.CommandContext(ctx, c.nodeos, append(args,
 		"--data-dir", filepath.Join(dir, "data"), "--config-dir", filepath.Join(dir, "config"),
 		"--p2p-listen-endpoint", box.FreeAddress(t), "--resource-monitor-not-shutdown-on-threshold-exceeded",
-		"--deep-mind", "--contracts-console", "--api-accept-transactions=false", "--p2p-accept-transactions=false",
+		"--deep-mind", "--api-accept-transactions=false", "--p2p-accept-transactions=false",
 		"--terminate-at-block", strconv.Itoa(int(last+finalityLag)))...)
 	lines, err := os.Create(filepath.Join(dir, "deep-mind.log"))
 	box.Must(t, err)
