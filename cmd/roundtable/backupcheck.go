@@ -13,6 +13,7 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/backup/worker"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
@@ -30,11 +31,11 @@ type repositoryCheck struct {
 	State      string `json:"state"` // whether the repository exists
 	Encrypted  bool   `json:"encrypted"`
 	Backups    int    `json:"backups"`
-	// variables in the repository's env_file, and parameters of its URL, that have no effect
+	// variables in the repository's env_file that have no effect
 	Unused  []string `json:"unused,omitempty"`
 	Problem string   `json:"problem,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
-	// whether deleting frees space; omitted if nothing was deleted
+	// what the bucket's lifecycle rules do
 	Deletion deletion.Finding `json:"deletion,omitzero"`
 }
 
@@ -45,12 +46,12 @@ func backupCheckCommand() *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 		Long: `Tests every repository in the home's config.toml, or only REPOSITORY, or the repository at --url.
 The test writes a small object, reads, lists and deletes it, and opens the repository with its key.
-When it tests a home, the command also lists hooks that cannot be run. It needs no manager and
-changes no existing data. If a bucket keeps deleted objects forever, the command prints the
-lifecycle rule to set; the exit code stays 0.
+It needs no manager and changes no existing data. It fails if a lifecycle rule of the bucket deletes
+or archives backups. If a bucket only keeps deleted objects forever, the command prints the rule to
+set, and the exit code stays 0.
 
-Run it on every member, as the manager's user. The service can still fail where this shell succeeds:
-it may have other credentials, and systemd may deny it access to a folder.`,
+When it tests a home, it also fails if a hook cannot be run, or if the service cannot use a
+repository's folder, its files or backup.scratch. Run it on every member.`,
 		Example: "roundtable backup check --home /var/lib/roundtable\nroundtable backup check far\n" +
 			"roundtable backup check --url s3://backups/eos --env-file s3.env",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
@@ -59,14 +60,29 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 		if err := from.validate(cmd); err != nil {
 			return err
 		}
-		list, missing, err := selectRepositories(homeOf(cmd), from, args)
+		list, c, err := selectRepositories(homeOf(cmd), from, args)
 		if err != nil {
 			return err
+		}
+		var sandbox doctor.Sandbox
+		var missing error // what backups need besides a repository
+		if c != nil {
+			host := cmp.Or(con.host, new(doctor.ThisHost()))
+			sandbox = doctor.FindSandbox(ctx, *host, c)
+			if len(args) == 0 {
+				missing = errors.Join(c.Missing(), sandbox.CheckScratch(c))
+			}
+		}
+		if sandbox.Err != nil {
+			con.err.Line("warning: not checked whether the service can use these folders and files: %v", sandbox.Err)
 		}
 		views := []repositoryCheck{}
 		bad := 0
 		for _, r := range list {
 			v := checkRepository(ctx, r)
+			if v.Problem == "" {
+				v.Problem, v.Hint = hint.Split(errors.Join(v.Deletion.Err(), sandbox.CheckRepository(r.settings)))
+			}
 			if v.Problem != "" {
 				bad++
 			}
@@ -85,9 +101,8 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 	return cmd
 }
 
-// selectRepositories returns the repositories to check. missing is an error naming any files in [backup] that are
-// absent or unusable.
-func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
+// selectRepositories returns the repositories to check, and the home's configuration unless --url names one.
+func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, _ *config.Config, _ error) {
 	if from.url != "" {
 		if len(args) > 0 {
 			return nil, nil, exit.Usagef("use only one", "a repository name cannot be combined with --url")
@@ -104,10 +119,8 @@ func selectRepositories(home string, from directRepository, args []string) (list
 		}
 	}
 	switch {
-	case len(list) > 0 && len(args) > 0:
-		return list, nil, nil
 	case len(list) > 0:
-		return list, c.Missing(), nil
+		return list, c, nil
 	case len(args) > 0:
 		return nil, nil, exit.Usagef("available: "+view.OrDash(strings.Join(c.Backup.RepositoryNames(), ", ")),
 			"no repository %q in the config.toml of %s", args[0], home)
@@ -117,14 +130,13 @@ func selectRepositories(home string, from directRepository, args []string) (list
 }
 
 type namedRepository struct {
-	name       string
-	flags      directRepository
-	readOnly   bool
-	recipients []string
+	name     string
+	flags    directRepository
+	settings config.Repository // empty for --url
 }
 
 func configuredRepository(name string, r config.Repository) namedRepository {
-	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r.ReadOnly, r.Recipients}
+	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r}
 }
 
 // folderTimeout is how long a check waits for a folder. It lets a sleeping disk spin up.
@@ -154,8 +166,11 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	}
 	defer func() { _ = bucket.Close() }()
 	v.Unused = bucket.Unused()
-	if c.readOnly {
+	if c.settings.ReadOnly {
 		v.Store = "read-only"
+		if f := bucket.Deletion(ctx, ""); f.Err() != nil { // whether deleting frees space is the writer's concern
+			v.Deletion = f
+		}
 	} else if err := bucket.Check(ctx); err != nil {
 		if storeAnswered(err) {
 			v.Store = "answers, but fails the test"
@@ -171,13 +186,13 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 			v.Backups++
 		}
 	})
-	if err == nil && !c.readOnly && len(c.recipients) > 0 { // a backup would refuse one that was added later
-		r.Recipients = c.recipients
+	if err == nil && !c.settings.ReadOnly && len(c.settings.Recipients) > 0 { // a backup would refuse one that was added later
+		r.Recipients = c.settings.Recipients
 		ready := worker.Job{Do: worker.DoReady, Repository: r, Source: &backup.Source{}}
 		err = runJob(ctx, ready, func(worker.Line) {})
 	}
 	switch {
-	case errors.Is(err, backup.ErrNoRepository) && !c.readOnly:
+	case errors.Is(err, backup.ErrNoRepository) && !c.settings.ReadOnly:
 		v.State = "empty: the first backup creates the repository, unless `backup list` has backups under its name"
 	case err != nil:
 		return fail(err)
@@ -226,7 +241,7 @@ func printChecks(w *term.Printer, views []repositoryCheck) {
 
 func printDeletion(w *term.Printer, f deletion.Finding) {
 	switch f.Effect {
-	case deletion.Keeps, deletion.Destroys:
+	case deletion.Keeps:
 		w.Para(term.Yellow, "  warning    ", f.Detail)
 	case deletion.Expires, deletion.Unknown:
 		w.Para("", "  deletion   ", f.Detail)

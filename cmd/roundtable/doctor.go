@@ -43,7 +43,7 @@ tests nodeos' configuration only while this member's node is down. Until the nod
 and permissions can only be checked through --chain-api.
 
 The exit code is 1 if a check failed, and with --strict also after a warning or a check that could
-not be made. The "deletion" check, which tests whether a bucket frees space, never affects it.`,
+not be made. The "deletion" check affects it only if a bucket's rule destroys data.`,
 		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
 			"roundtable doctor --home /var/lib/roundtable --strict --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {

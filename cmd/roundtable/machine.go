@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/instance"
 )
 
@@ -27,6 +28,7 @@ type machine struct {
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // default API socket, used if it exists
 	root           string               // file system root for finding instances
+	host           *doctor.Host         // what checks ask about systemd and mounts; nil: this host
 	result         *document            // buffered JSON or YAML output; set by run
 }
 

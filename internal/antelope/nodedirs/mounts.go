@@ -36,6 +36,8 @@ type Mount struct {
 	Root   string // the folder of the file system that is mounted
 	Point  string // where it appears
 	Type   string // such as "ext4"
+
+	ReadOnly bool
 }
 
 // InMemory reports whether the mount's files are lost at a reboot.
@@ -60,7 +62,10 @@ func ReadMounts(file string) (Mounts, error) {
 	for line := range strings.Lines(string(text)) {
 		before, after, _ := strings.Cut(line, " - ")
 		if f, source := strings.Fields(before), strings.Fields(after); len(f) >= 5 && len(source) > 0 {
-			all = append(all, Mount{Device: f[2], Root: unescape(f[3]), Point: unescape(f[4]), Type: source[0]})
+			readOnly := len(f) > 5 && strings.HasPrefix(f[5]+",", "ro,")
+			all = append(all, Mount{
+				Device: f[2], Root: unescape(f[3]), Point: unescape(f[4]), Type: source[0], ReadOnly: readOnly,
+			})
 		}
 	}
 	return all, nil

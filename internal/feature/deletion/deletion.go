@@ -2,6 +2,8 @@
 // `backup check` and `doctor` commands report it.
 package deletion
 
+import "roundtable/internal/lib/hint"
+
 // Effect says whether deleting an object frees its space.
 type Effect string
 
@@ -22,4 +24,12 @@ type Finding struct {
 	Rule   string `json:"rule,omitempty"` // the lifecycle rule that Hint asks for, in the provider's JSON
 
 	RulesRead bool `json:"-"` // for Keeps and Unknown: lifecycle rules are known to spare live objects
+}
+
+// Err returns the finding as an error if the store cannot be trusted with data, and otherwise nil.
+func (f Finding) Err() error {
+	if f.Effect != Destroys {
+		return nil
+	}
+	return hint.New(f.Detail, f.Hint)
 }

@@ -38,7 +38,8 @@ func (e *exam) dirsToWrite() []string {
 	return dirs
 }
 
-// filesToRead returns the files that config.toml refers to and that must be visible to the manager.
+// filesToRead returns the files that config.toml refers to and that must be visible to the manager, except the
+// repositories'.
 func (e *exam) filesToRead() []string {
 	c := e.cfg
 	files := []string{ // settings tagged as secret
@@ -57,11 +58,6 @@ func (e *exam) filesToRead() []string {
 	if e.nodePreview != nil {
 		program, _ := exec.LookPath(e.nodePreview.Program.Path) // a missing binary is reported elsewhere
 		others = append(others, program)
-	}
-	for _, name := range c.Backup.RepositoryNames() {
-		r := c.Backup.Repositories[name]
-		files = append(files, r.EnvFile, r.EncryptionKeyFile)
-		others = append(others, localPath(r.URL, "file"))
 	}
 	// A nonexistent path is reported elsewhere. It may be a secret pasted by mistake, so it is omitted.
 	files = slices.DeleteFunc(files, func(file string) bool { return redact.CheckPath(file) != nil })

@@ -14,6 +14,7 @@ import (
 	"roundtable/attach"
 	"roundtable/clock"
 	"roundtable/cluster"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/node/running"
@@ -34,6 +35,8 @@ type Host struct {
 	Unit  func(ctx context.Context, name string) (attach.Unit, error)
 	Nodes func() (all []running.Node, hidden int, err error)
 	Mount func(path string) (point string, volatile bool)
+	// ServerMounts returns the mounts of the process that listens on a socket, or nil if none does.
+	ServerMounts func(ctx context.Context, socket string) (nodedirs.Mounts, error)
 
 	// These start a nodeos.
 	CheckProgram func(ctx context.Context, p node.Program) (warnings []string, err error)
@@ -46,7 +49,7 @@ func ThisHost() Host {
 	return Host{
 		Now: time.Now, Synced: clock.Synchronised, Statfs: fsutil.Statfs, Access: unix.Access, Fsync: timeFsyncs,
 		Connect: timeConnect, Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
-		Mount:        running.Proc("/proc").Mount,
+		Mount: running.Proc("/proc").Mount, ServerMounts: serverMounts,
 		CheckProgram: node.CheckProgram, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
 	}
 }

@@ -77,8 +77,8 @@ func (r Report) Fails(strict bool) bool {
 }
 
 func (c Check) fails(strict bool) bool {
-	if c.Name == deletionCheck { // the store works, and some providers never reveal their lifecycle rules
-		return false
+	if c.Name == deletionCheck { // old versions only cost money, and some providers never reveal their lifecycle rules
+		return c.Status == Failed
 	}
 	return c.Status == Failed || (strict && (c.Status == Warning || c.Status == Unknown))
 }

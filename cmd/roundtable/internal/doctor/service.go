@@ -20,28 +20,43 @@ import (
 	"roundtable/manager"
 )
 
-// checkService checks that the systemd unit can start and that its sandbox allows our paths. The other checks run
-// outside that sandbox.
+// checkService checks that the systemd unit can start and that the manager's sandbox allows our paths. The other checks
+// run outside that sandbox.
 func (e *exam) checkService(ctx context.Context) {
 	l := e.checkFor("service", "")
 	name := instance.Of(e.Home)
-	unit, err := e.Host.Unit(ctx, name.Unit())
-	if err != nil {
-		l.unknown("systemctl show %s: %v", name.Unit(), err)
+	sandbox := FindSandbox(ctx, e.Host, e.cfg)
+	before := len(e.checks)
+	if sandbox.Err != nil {
+		l.unknown("%v", sandbox.Err)
+	}
+	if sandbox.unit != nil && !e.checkUnit(l, name, sandbox.unit) {
 		return
 	}
-	if !unit.Runs(e.cfg.Manager.Home) {
-		return
+	jobReads, jobWrites := manager.JobPaths(e.cfg)
+	paths := slices.Concat(written(e.dirsToWrite()...), written(jobWrites...), sandbox.scratchPaths(e.cfg))
+	for _, repository := range e.cfg.Backup.RepositoryNames() {
+		paths = append(paths, repositoryPaths(e.cfg.Backup.Repositories[repository])...)
 	}
+	paths = slices.Concat(paths, read(e.filesToRead()...), read(jobReads...))
+	for _, err := range sandbox.denials(paths) {
+		l.failWith(err, "")
+	}
+	if sandbox.unit != nil && len(e.checks) == before {
+		l.ok("the sandbox of %s allows the paths in config.toml and in the job files", name.Unit())
+	}
+}
+
+// checkUnit checks the unit itself. It returns false if the fix for a failure also changes the sandbox.
+func (e *exam) checkUnit(l line, name instance.Name, unit attach.Unit) bool {
 	if home := name.Home(); fsutil.IsLink(home) && unit["StateDirectory"] != "" {
 		fix := "roundtable home allow " + home + instance.Flag(home)
 		if unit["ActiveState"] != "active" {
 			l.fail(fix, "%s cannot start, because %s is a link and the unit expects a folder", name.Unit(), home)
-			return // that command also changes the sandbox
+			return false
 		}
 		l.warn(fix, "%s may not start again, because %s is a link and the unit expects a folder", name.Unit(), home)
 	}
-	before := len(e.checks)
 	e.checkUnitStarts(l, name, unit)
 	e.checkDropIns(l, name, unit)
 	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
@@ -52,34 +67,7 @@ func (e *exam) checkService(ctx context.Context) {
 		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, hint.Quote(home)),
 			"it runs as user %s, but these checks ran as %s", u, userName())
 	}
-	jobReads, jobWrites := manager.JobPaths(e.cfg)
-	writes := append(e.dirsToWrite(), jobWrites...)
-	if e.cfg.HasNode() && !inPrivateTmp(unit, e.cfg.Backup.Scratch) { // only the service uses its scratch files
-		writes = append(writes, e.cfg.Backup.Scratch)
-	}
-	for _, repository := range e.cfg.Backup.Writable() {
-		if dir := localPath(e.cfg.Backup.Repositories[repository].URL, "file"); dir != "" {
-			writes = append(writes, dir)
-		}
-	}
-	var denied []string
-	for i, path := range slices.Concat(writes, e.filesToRead(), jobReads) {
-		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
-			continue
-		}
-		if err := unit.Denies(path, i < len(writes)); err != nil {
-			denied = append(denied, path)
-			l.failWith(err, "")
-		}
-	}
-	if len(e.checks) == before {
-		l.ok("the sandbox of %s allows the paths in config.toml and in the job files", name.Unit())
-	}
-}
-
-// inPrivateTmp reports whether a path is in a temporary folder of which the service has its own writable copy.
-func inPrivateTmp(unit attach.Unit, path string) bool {
-	return unit["PrivateTmp"] == "yes" && (within(path, "/tmp") || within(path, "/var/tmp"))
+	return true
 }
 
 // checkDropIns reports drop-ins newer than the running service, such as those from `roundtable home allow`.
