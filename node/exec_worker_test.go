@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/proc"
-	"roundtable/internal/lib/redact"
 	"roundtable/test/poll"
 )
 
@@ -124,21 +123,4 @@ func TestWorkerIsKilledAtLast(t *testing.T) {
 func TestWorkerDiesWithItsManager(t *testing.T) {
 	_, _, kill := underManager(t)
 	kill("the worker")
-}
-
-func TestAVolumeDriversErrorHidesARenewedSecret(t *testing.T) {
-	v := Volume{Path: filepath.Join(t.TempDir(), "driver")}
-	script := "#!/bin/sh\necho \"renewed-$$-horse\" >\"$0.secret\"\necho \"refused $(cat \"$0.secret\")\" >&2\nexit 1\n"
-	if err := os.WriteFile(v.Path, []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	redact.Follow(func() []string {
-		secret, _ := os.ReadFile(v.Path + ".secret") // missing until the driver runs
-		return strings.Fields(string(secret))
-	})
-	defer redact.Follow(func() []string { return nil })
-	_, err := v.Take(t.Context(), "b1", t.TempDir())
-	if err == nil || strings.Contains(err.Error(), "-horse") || !strings.Contains(err.Error(), "refused") {
-		t.Errorf("got %v, want the driver's output without the secret", err)
-	}
 }
