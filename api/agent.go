@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,7 +20,7 @@ const (
 )
 
 // ServeAgent serves HAProxy's agent-check until ctx is done, and closes the listener. Each connection gets one line:
-// "up" if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no
+// "up" if this member passes the health check named by role, otherwise "down" and a fixed phrase. Like /health it needs no
 // token.
 //
 // It also supports the protocol of a separate health checker that many producers run next to HAProxy: a query such as
@@ -62,8 +61,8 @@ const fullWeight = "up 100%" // a bare "up" would leave a weight of 0 in place
 // connections but gets no new ones. Sending "drain" instead would require a later "ready", which would also cancel a
 // drain that an operator had set.
 func (s *Server) agentLine(check string) string {
-	problem, _ := s.healthProblem(check)
-	reason := " #" + strings.Join(strings.Fields(problem), " ")
+	problem, _ := s.healthPhrase(check)
+	reason := " #" + problem
 	switch public := s.cfg.Public(); {
 	case check != "public" && problem == "":
 		return "up"

@@ -21,7 +21,7 @@ func TestAgentSendsOneLineAndLimitsConnections(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- s.ServeAgent(ctx, l, role) }()
-		why, _ := s.healthProblem(role)
+		why, _ := s.healthPhrase(role)
 		for _, send := range []string{"", "holder\n"} {
 			got := agent(t, l.Addr().String(), send)
 			if want := map[bool]string{true: "up\n", false: "down #" + why + "\n"}[why == ""]; got != want {
@@ -62,9 +62,9 @@ func TestAgentReportsThePublicAPI(t *testing.T) {
 		haproxy, others string
 	}{
 		{&PublicAPI{}, "up 100%\n", "up\n"},
-		{&PublicAPI{Closed: "the node is not running", Leaving: true}, "up 0% #the node is not running\n", "down\n"},
-		{&PublicAPI{Closed: "the node is not synced yet"}, "down #the node is not synced yet\n", "down\n"},
-		{nil, "down #this member has no public API\n", "down\n"},
+		{&PublicAPI{Closed: "the node is not running", Leaving: true}, "up 0% #this member does not serve the public API\n", "down\n"},
+		{&PublicAPI{Closed: "the node is not synced yet"}, "down #this member does not serve the public API\n", "down\n"},
+		{nil, "down #this member does not serve the public API\n", "down\n"},
 	} {
 		now.Store(c.state)
 		if got := agent(t, l.Addr().String(), ""); got != c.haproxy {

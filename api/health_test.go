@@ -3,8 +3,12 @@ package api
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/health"
 )
 
 func TestHealthSupportsHeadAndOptions(t *testing.T) {
@@ -37,5 +41,31 @@ func TestHealthSupportsHeadAndOptions(t *testing.T) {
 	}
 	if resp := call(t, srv, http.MethodOptions, "/cluster", "", nil); resp.StatusCode == http.StatusOK {
 		t.Errorf("OPTIONS on another path: %s", resp.Status)
+	}
+}
+
+func TestOnlyAClientWithATokenLearnsWhyACheckFails(t *testing.T) {
+	const reason = "cannot open /srv/customer/state"
+	w := newWorld(t)
+	w.peer("a", func(p *health.Peer) { p.Report.Fit, p.Report.Reason = false, reason })
+	s, tokens := authServer(t, w)
+	for _, path := range []string{"/health", "/health/synced", "/healthz", "/v1/healthz"} {
+		for token, want := range map[string]bool{"": false, "invalid": false, tokens[wire.Read]: true} {
+			request := httptest.NewRequest(http.MethodGet, path, nil)
+			if token != "" {
+				request.Header.Set("Authorization", "Bearer "+token)
+			}
+			answer := httptest.NewRecorder()
+			s.ServeHTTP(answer, request)
+			body := answer.Body.String()
+			if strings.Contains(body, reason) != want || strings.Contains(body, failurePhrases["synced"]) == want {
+				t.Errorf("%s with the token %.8q: got %d %q, want the reason: %t", path, token, answer.Code, body, want)
+			}
+		}
+	}
+	for _, check := range healthChecks {
+		if check != "live" && failurePhrases[check] == "" {
+			t.Errorf("%s has no phrase, so it would always pass without a token", check)
+		}
 	}
 }

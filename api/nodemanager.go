@@ -43,13 +43,14 @@ func (s *Server) nodeManagerRoutes() []Route {
 }
 
 // getHealthz reports to load balancers whether the node should get requests.
-func (s *Server) getHealthz(*Request) (Response, error) {
+func (s *Server) getHealthz(r *Request) (Response, error) {
+	problemOf := s.healthFor(r)
 	problem := ""
 	if s.self().Maintenance {
 		problem = "the member is in maintenance"
 	}
 	for _, check := range []string{"ready", "synced"} {
-		reason, _ := s.healthProblem(check)
+		reason, _ := problemOf(check)
 		problem = cmp.Or(problem, reason)
 	}
 	if problem != "" {

@@ -1373,7 +1373,7 @@ paths:
       security: []
       summary: "Run one check, for load balancers and probes"
       description: |
-        Immediately returns 200, or 503 with the reason. Accepts HEAD and OPTIONS; ignores parameters.
+        Immediately returns 200, or 503 with the reason; without a token, with a fixed phrase. Accepts HEAD and OPTIONS; ignores parameters.
 
         - `live`: the manager responds
         - `ready`: it is a member, knows the leader, is not stopping, and its node (if any) is running. A stopping manager returns 503 before it hands
@@ -2339,6 +2339,7 @@ components:
         source: {type: string}
         message: {type: string}
         fields: {type: string, description: "`key=value` pairs"}
+        output: {type: string, description: "What a hook, a sidecar or a webhook printed. It may contain secrets"}
     SupportFile:
       type: object
       required: [name, text]

@@ -85,7 +85,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	m := &manager{cfg: c, opts: o, log: o.Log, clock: sandboxClock, fatal: make(chan error, 4),
 		stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: newIncarnation()}
 	m.recentLog = support.NewLog(m.config)
-	o.Log = slog.New(redact.Handler(m.recentLog.Handler(o.Log.Handler())))
+	o.Log = slog.New(m.recentLog.Handler(redact.Handler(o.Log.Handler())))
 	m.log = o.Log
 	m.stack.log = o.Log
 	m.stopSaving = func() {}

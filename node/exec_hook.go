@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"syscall"
@@ -10,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/private"
 )
 
 const (
@@ -19,55 +20,82 @@ const (
 	maxHookLineSize    = 1 << 10          // bytes kept per line
 )
 
-// HookError describes a failed hook.
-type HookError struct {
+// Hook is an operator's executable. It may print any secret, so its output is in no error, and only in the member's
+// own log.
+type Hook struct {
 	Path  string
-	Text  string   // how it exited, or why it failed to start
-	Lines []string // the last lines of its output, masked
-	Err   error    // ctx.Err() if the hook was canceled or timed out, or why it failed to start; otherwise nil
+	Args  []string
+	Env   []string     // added to this process's environment without ROUNDTABLE_*
+	Input []byte       // its stdin
+	Log   *slog.Logger // receives the output; nil = discard
 }
 
-// Error returns the description and the last lines of output.
-func (e *HookError) Error() string {
-	s := "node: hook " + e.Path + ": " + e.Text
-	if len(e.Lines) > 0 {
-		s += "; output: " + strings.Join(e.Lines, " | ")
-	}
-	return s
+// HookError describes a failed hook.
+type HookError struct {
+	Path string
+	Text string // how it exited, or why it failed to start
+	Err  error  // ctx.Err() if the hook was canceled or timed out, or why it failed to start; otherwise nil
 }
+
+// Error returns the description.
+func (e *HookError) Error() string { return "node: hook " + e.Path + ": " + e.Text }
 
 // Unwrap returns Err.
 func (e *HookError) Unwrap() error { return e.Err }
 
-// RunHook runs an operator's executable to completion in its own process group, with an empty stdin. Its environment is
-// that of this process without ROUNDTABLE_* variables, plus env. RunHook returns the last lines of stdout and stderr,
-// masked. Any exit code but 0 is a *HookError. When ctx ends, or after ten minutes if ctx has no deadline, the whole
-// group is killed.
-func RunHook(ctx context.Context, path string, args, env []string) ([]string, error) {
-	return RunHookInput(ctx, path, args, env, nil)
+// Run runs the hook to completion in its own process group, and returns the last lines of stdout and stderr. Any exit
+// code but 0 is a *HookError. When ctx ends, or after ten minutes if ctx has no deadline, the whole group is killed.
+func (h Hook) Run(ctx context.Context) (private.Output, error) {
+	lines, failure := h.run(ctx)
+	output := private.NewOutput(strings.Join(lines, "\n"))
+	isLogged := logHookOutput(h.Log, h.Path, output, failure != nil)
+	if failure == nil {
+		return output, nil
+	}
+	if isLogged {
+		failure.Text += outputNote
+	}
+	return output, failure
 }
 
-// RunHookInput is like RunHook, but supplies input on stdin.
-func RunHookInput(ctx context.Context, path string, args, env []string, input []byte) ([]string, error) {
+// outputNote ends the error of an operator's program whose output was logged.
+const outputNote = " (roundtable logs has its output)"
+
+// logHookOutput logs what an operator's program printed, and reports whether there was anything. The output of a failure
+// has the highest level, so that no setting discards it.
+func logHookOutput(log *slog.Logger, path string, output private.Output, failed bool) bool {
+	if log == nil || output.IsEmpty() {
+		return false
+	}
+	level := slog.LevelInfo
+	if failed {
+		level = slog.LevelError
+	}
+	output.Log(log, level, "a hook printed", "hook", path)
+	return true
+}
+
+func (h Hook) run(ctx context.Context) ([]string, *HookError) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultHookTimeout)
 		defer cancel()
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, &HookError{Path: path, Text: "not started", Err: err}
+		return nil, &HookError{Path: h.Path, Text: "not started", Err: err}
 	}
-	stdin, err := inputFile(input)
+	stdin, err := inputFile(h.Input)
 	if err != nil {
-		return nil, &HookError{Path: path, Text: err.Error(), Err: err}
+		return nil, &HookError{Path: h.Path, Text: err.Error(), Err: err}
 	}
 	defer stdin.Close()
-	redact.Refresh()
 	begun := time.Now()
 	var lines []string // owned by the reader until finish returns
-	c, finish, err := startHelper(path, args, helperEnv(nil, env), stdin, func(b []byte) { lines = lastLines(lines, b) })
+	c, finish, err := startHelper(h.Path, h.Args, helperEnv(nil, h.Env), stdin, func(b []byte) {
+		lines = lastLines(lines, b)
+	})
 	if err != nil {
-		return nil, &HookError{Path: path, Text: err.Error(), Err: err}
+		return nil, &HookError{Path: h.Path, Text: err.Error(), Err: err}
 	}
 	_ = Expendable(c.PID())
 	select {
@@ -75,19 +103,15 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	case <-ctx.Done():
 		if !c.KillAndWait() {
 			finish()
-			return nil, &HookError{Path: path, Text: unkillableText(c), Err: ctx.Err()}
+			return lines, &HookError{Path: h.Path, Text: unkillableText(c), Err: ctx.Err()}
 		}
 	}
 	finish()
-	redact.Refresh() // the hook may have renewed a credential
-	for i, line := range lines {
-		lines[i] = redact.Output(line)
-	}
 	code, signal := c.Exit()
 	if code == 0 {
 		return lines, nil
 	}
-	e := &HookError{Path: path, Text: describeExit(c), Lines: lines}
+	e := &HookError{Path: h.Path, Text: describeExit(c)}
 	if err := ctx.Err(); err != nil && signal == syscall.SIGKILL {
 		e.Text = fmt.Sprintf("killed after %s: %v", time.Since(begun).Round(100*time.Millisecond), err)
 		e.Err = err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,12 +13,69 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/lib/private"
 	"roundtable/internal/lib/proc"
+	"roundtable/test/files"
 	"roundtable/test/poll"
 )
 
 func hook(ctx context.Context, mode string) ([]string, error) {
-	return RunHook(ctx, os.Args[0], []string{mode}, []string{"NODE_TEST_ROLE=hook", "HOOK_WORD=now"})
+	h := Hook{Path: os.Args[0], Args: []string{mode}, Env: []string{"NODE_TEST_ROLE=hook", "HOOK_WORD=now"}}
+	output, err := h.Run(ctx)
+	return strings.Split(output.Reveal(), "\n"), err
+}
+
+func runHook(ctx context.Context, path string, args ...string) error {
+	_, err := Hook{Path: path, Args: args}.Run(ctx)
+	return err
+}
+
+// revealing writes private output as text, like the handler of the member's own log.
+type revealing struct{ slog.Handler }
+
+func revealingLog(to *logText) *slog.Logger { return slog.New(revealing{slog.NewTextHandler(to, nil)}) }
+
+func (h revealing) Handle(ctx context.Context, r slog.Record) error {
+	shown := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
+	for a := range r.Attrs {
+		if output, ok := a.Value.Any().(private.Output); ok {
+			a.Value = slog.StringValue(output.Reveal())
+		}
+		shown.AddAttrs(a)
+	}
+	return h.Handler.Handle(ctx, shown)
+}
+
+func TestWhatAFailedHookPrintsIsOnlyInThePrivateLog(t *testing.T) {
+	script := "#!/bin/sh\nset -x\nLOGIN=correct-horse\necho \"$LOGIN\"\nexit $STATUS\n"
+	path := files.WriteMode(t, filepath.Join(t.TempDir(), "program"), script, 0o700)
+	for name, run := range map[string]func(*slog.Logger) error{
+		"a hook": func(log *slog.Logger) error {
+			_, err := Hook{Path: path, Env: []string{"STATUS=3"}, Log: log}.Run(t.Context())
+			return err
+		},
+		"a volume driver": func(log *slog.Logger) error {
+			return Volume{Path: path, Env: []string{"STATUS=3"}, Log: log}.Release(t.Context(), "b1")
+		},
+		"a volume driver that prints no folder": func(log *slog.Logger) error {
+			_, err := Volume{Path: path, Env: []string{"STATUS=0"}, Log: log}.Take(t.Context(), "b1", t.TempDir())
+			return err
+		},
+	} {
+		var own, other logText
+		err := run(revealingLog(&own))
+		if err == nil || strings.Contains(fmt.Sprintf("%v %#v", err, err), "horse") ||
+			!strings.HasSuffix(err.Error(), outputNote) {
+			t.Errorf("%s: got %v, want an error that only points to the output", name, err)
+		}
+		if got := own.String(); !strings.Contains(got, "correct-horse") || !strings.Contains(got, "level=ERROR") {
+			t.Errorf("%s: the member's log has %q, want the output as an error", name, got)
+		}
+		_ = run(slog.New(slog.NewJSONHandler(&other, nil)))
+		if got := other.String(); strings.Contains(got, "horse") {
+			t.Errorf("%s: an ordinary log has %q, want no output", name, got)
+		}
+	}
 }
 
 func TestHook(t *testing.T) {
@@ -27,13 +85,13 @@ func TestHook(t *testing.T) {
 		t.Errorf("%q %v", lines, err)
 	}
 
-	_, err = hook(t.Context(), "refuses")
+	lines, err = hook(t.Context(), "refuses")
 	var e *HookError
-	if !errors.As(err, &e) || e.Text != "exit code 7" || len(e.Lines) != maxHookLines ||
-		e.Lines[maxHookLines-2] != "reason 99" || e.Err != nil {
+	if !errors.As(err, &e) || e.Text != "exit code 7" || len(lines) != maxHookLines ||
+		lines[maxHookLines-2] != "reason 99" || e.Err != nil {
 		t.Errorf("%+v", e)
 	}
-	if text := err.Error(); strings.Contains(text, "5KQ") || !strings.Contains(text, "output: ") || strings.Contains(text, "reason 9 ") {
+	if text := strings.Join(lines, "\n"); strings.Contains(text, "5KQ") || strings.Contains(text, "reason 9\n") {
 		t.Error(text)
 	}
 
@@ -43,7 +101,7 @@ func TestHook(t *testing.T) {
 		t.Error(len(lines), err)
 	}
 
-	if _, err = RunHook(t.Context(), "/nonexistent/hook", nil, nil); !errors.As(err, &e) || !errors.Is(err, os.ErrNotExist) {
+	if err = runHook(t.Context(), "/nonexistent/hook"); !errors.As(err, &e) || !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -60,8 +118,10 @@ func TestHookIsKilledWithItsGroup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pid")
 	t.Setenv("HOOK_FILE", file)
 	done := make(chan error, 1)
+	var lines []string
 	go func() {
-		_, err := hook(ctx, "hangs")
+		var err error
+		lines, err = hook(ctx, "hangs")
 		done <- err
 	}()
 	pid := 0
@@ -73,7 +133,7 @@ func TestHookIsKilledWithItsGroup(t *testing.T) {
 	cancel()
 	err := <-done
 	var e *HookError
-	if !errors.As(err, &e) || !errors.Is(err, context.Canceled) || !strings.Contains(e.Text, "killed after ") || !slices.Contains(e.Lines, fmt.Sprint("pid ", pid)) {
+	if !errors.As(err, &e) || !errors.Is(err, context.Canceled) || !strings.Contains(e.Text, "killed after ") || !slices.Contains(lines, fmt.Sprint("pid ", pid)) {
 		t.Fatal(err, e)
 	}
 	poll.True(t, 10*time.Second, "the hook's child has ended", func() bool {

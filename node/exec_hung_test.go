@@ -18,15 +18,13 @@ func TestHelpersOnAShareThatHangs(t *testing.T) {
 		want string
 	}{
 		"hook": {func(ctx context.Context, path string) error {
-			_, err := RunHook(ctx, "/bin/cat", []string{path}, nil)
-			return err
+			return runHook(ctx, "/bin/cat", path)
 		}, unkillable},
 		"worker": {func(ctx context.Context, path string) error {
 			return RunWorker(ctx, WorkerConfig{Path: "/bin/cat", Args: []string{path}, Patience: time.Second})
 		}, unkillable},
 		"program": {func(ctx context.Context, path string) error {
-			_, err := RunHook(ctx, path, nil, nil)
-			return err
+			return runHook(ctx, path)
 		}, stuck.ErrNoAnswer.Error()},
 	}
 	for name, tt := range tests {

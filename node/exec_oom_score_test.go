@@ -17,7 +17,7 @@ func TestHelpersDieBeforeNodeos(t *testing.T) {
 	defer cancel()
 	until := []string{"-c", fmt.Sprintf(`until [ "$(cat /proc/$$/oom_score_adj)" = %d ]; do sleep 0.01; done`,
 		expendableScore)}
-	if _, err := RunHook(ctx, "/bin/sh", until, nil); err != nil {
+	if err := runHook(ctx, "/bin/sh", until...); err != nil {
 		t.Error("a hook:", err)
 	}
 	if err := RunWorker(ctx, WorkerConfig{Path: "/bin/sh", Args: until}); err != nil {

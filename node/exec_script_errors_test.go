@@ -23,7 +23,7 @@ func TestAScriptThatCannotStartNamesTheCause(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := RunHook(t.Context(), path, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if err := runHook(t.Context(), path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}

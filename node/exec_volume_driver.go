@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/private"
 )
 
 // Volume is a driver for volume snapshots (ZFS, LVM, cloud disks), implemented by an executable that the operator
@@ -27,13 +28,11 @@ import (
 // that makes a plain copy, and examples of other drivers.
 type Volume struct {
 	Path string
-	Env  []string // added to this process's environment
+	Env  []string     // added to this process's environment
+	Log  *slog.Logger // receives what the driver prints, like Hook.Log; nil = discard
 }
 
-const (
-	defaultVolumeTimeout = 10 * time.Minute // if the context has no deadline
-	maxVolumeLines       = 1000             // last lines of stdout to keep
-)
+const defaultVolumeTimeout = 10 * time.Minute // if the context has no deadline
 
 var volumeID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
@@ -46,16 +45,17 @@ func (v Volume) Take(ctx context.Context, id, dir string) (mountpoint string, er
 	if err != nil {
 		return "", fmt.Errorf("node: %w: %w", ErrVolume, err)
 	}
-	lines, err := v.run(ctx, "take", id, dir)
+	mountpoint, err = v.run(ctx, "take", id, dir)
 	if err != nil {
 		return "", err
 	}
-	if len(lines) == 0 {
+	if mountpoint == "" {
 		return "", fmt.Errorf("node: %w: %s take printed no folder", ErrVolume, v.Path)
 	}
-	mountpoint = lines[len(lines)-1]
 	if info, err := os.Stat(mountpoint); err != nil || !info.IsDir() || !filepath.IsAbs(mountpoint) {
-		return "", fmt.Errorf("node: %w: %s take printed %.200q, which is not a folder on this host", ErrVolume, v.Path, mountpoint)
+		logHookOutput(v.Log, v.Path, private.NewOutput(mountpoint), true)
+		return "", fmt.Errorf("node: %w: %s take printed a last line which is not a folder on this host%s", ErrVolume,
+			v.Path, outputNote)
 	}
 	return mountpoint, nil
 }
@@ -66,33 +66,32 @@ func (v Volume) Release(ctx context.Context, id string) error {
 	return err
 }
 
-// run calls the driver and returns the non-blank lines of stdout.
-func (v Volume) run(ctx context.Context, args ...string) (lines []string, err error) {
+// run calls the driver and returns the last non-blank line of stdout.
+func (v Volume) run(ctx context.Context, args ...string) (lastLine string, err error) {
 	if !volumeID.MatchString(args[1]) {
-		return nil, fmt.Errorf("node: %w: %.200q is not a valid id", ErrVolume, args[1])
+		return "", fmt.Errorf("node: %w: %.200q is not a valid id", ErrVolume, args[1])
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultVolumeTimeout)
 		defer cancel()
 	}
-	redact.Refresh()
-	err = RunWorker(ctx, WorkerConfig{Path: v.Path, Args: args, Env: v.Env, Line: func(b []byte) {
-		if text := strings.TrimSpace(string(b)); text != "" {
-			lines = append(lines, text)
-			if len(lines) > maxVolumeLines {
-				lines = append(lines[:0], lines[1:]...)
+	var stderr []string
+	err = RunWorker(ctx, WorkerConfig{
+		Path: v.Path, Args: args, Env: v.Env,
+		Line: func(b []byte) {
+			if text := strings.TrimSpace(string(b)); text != "" {
+				lastLine = text
 			}
-		}
-	}})
-	redact.Refresh() // the driver may have renewed a credential
-	if failure, ok := errors.AsType[*WorkerError](err); ok {
-		for i, line := range failure.Lines {
-			failure.Lines[i] = redact.Output(line)
-		}
+		},
+		Said: func(b []byte) { stderr = lastLines(stderr, b) },
+	})
+	isLogged := logHookOutput(v.Log, v.Path, private.NewOutput(strings.Join(stderr, "\n")), err != nil)
+	if err == nil {
+		return lastLine, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("node: %w: %s %s: %w", ErrVolume, v.Path, args[0], err)
+	if isLogged {
+		err = fmt.Errorf("%w%s", err, outputNote)
 	}
-	return lines, nil
+	return "", fmt.Errorf("node: %w: %s %s: %w", ErrVolume, v.Path, args[0], err)
 }

@@ -59,7 +59,9 @@ func TestVolumeCopies(t *testing.T) {
 	if left := must[[]string](t)(filepath.Glob(side + "/*")); len(left) != 0 {
 		t.Error(left)
 	}
-	if _, err := v.Take(t.Context(), "b3", "/nonexistent/data"); !errors.Is(err, ErrVolume) || !strings.Contains(err.Error(), "copy.sh: /nonexistent/data is no folder") {
+	var log logText
+	v.Log = revealingLog(&log)
+	if _, err := v.Take(t.Context(), "b3", "/nonexistent/data"); !errors.Is(err, ErrVolume) || !strings.Contains(log.String(), "copy.sh: /nonexistent/data is no folder") {
 		t.Error(err)
 	}
 	for _, id := range []string{"", "..", "a/b", "-x", strings.Repeat("a", 65)} {
@@ -76,7 +78,7 @@ func TestVolumeOfABadDriver(t *testing.T) {
 		"prints nothing":  {"exit 0", "printed no folder"},
 		"prints no path":  {"echo done", "which is not a folder"},
 		"is relative":     {"echo .", "which is not a folder"},
-		"fails":           {"echo out; echo no such pool >&2; exit 3", "exit code 3; output: no such pool"},
+		"fails":           {"echo out; echo no such pool >&2; exit 3", "exit code 3"},
 		"does not end":    {"exec sleep 100", "deadline exceeded"},
 		"is no program":   {"", "no such file"},
 		"prints too much": {"i=0; while [ $i -lt 3000 ]; do echo /$i; i=$((i+1)); done; echo " + dir, ""},
@@ -112,17 +114,5 @@ func TestVolumeExamples(t *testing.T) {
 		if out, err := exec.Command("sh", "-n", path).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v %s", path, err, out)
 		}
-	}
-}
-
-func TestAVolumeDriversShellTraceShowsNoValues(t *testing.T) {
-	v := Volume{Path: filepath.Join(t.TempDir(), "driver")}
-	script := "#!/bin/sh\nset -x\nARRAY=correct-horse\nfalse --login \"$ARRAY\"\n"
-	if err := os.WriteFile(v.Path, []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	_, err := v.Take(t.Context(), "b1", t.TempDir())
-	if err == nil || strings.Contains(err.Error(), "correct-horse") || !strings.Contains(err.Error(), "+ false") {
-		t.Errorf("got %v, want the traced commands without their values", err)
 	}
 }

@@ -49,7 +49,7 @@ type WorkerError struct {
 	Text   string         // how it exited, or why it failed to start
 	Code   int            // exit code, -1 if killed by a signal or never started
 	Signal syscall.Signal // 0 if it exited
-	Lines  []string       // the last lines of stderr, masked
+	Lines  []string       // the last lines of stderr, masked; none if Said got them
 	Err    error          // ctx.Err() if ctx stopped the worker, or the error from starting it; otherwise nil
 }
 
@@ -94,10 +94,11 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 			}
 		}},
 		{limit: maxLineSize, line: func(b []byte, _ bool) {
-			stderrLines = lastLines(stderrLines, b)
 			if cfg.Said != nil {
 				cfg.Said(trimEnd(b))
+				return
 			}
+			stderrLines = lastLines(stderrLines, b)
 		}},
 	})
 	if err != nil {
@@ -151,7 +152,7 @@ func lowerPriority(pgid int) {
 
 // lastLines appends a masked, truncated line and keeps only the most recent ones.
 func lastLines(lines []string, b []byte) []string {
-	text := redact.Trace(redact.Output(string(trimEnd(b))))
+	text := redact.Text(string(trimEnd(b))) // before the cut, because half a secret would not be recognized
 	lines = append(lines, text[:min(len(text), maxHookLineSize)])
 	if len(lines) > maxHookLines {
 		lines = append(lines[:0], lines[1:]...)

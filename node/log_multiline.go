@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/lib/private"
+	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 )
 
@@ -26,8 +28,11 @@ type record struct {
 	more   bool // this line continues a message
 }
 
-// sidecarLogLine is a line of sidecar output, with secrets masked.
-type sidecarLogLine struct{ name, text string }
+// sidecarLogLine is a line of sidecar output.
+type sidecarLogLine struct {
+	name string
+	text private.Output
+}
 
 // write joins lines into messages and passes them to slog, where it may block.
 func (p *Pipeline) write() {
@@ -80,7 +85,7 @@ func (p *Pipeline) write() {
 }
 
 func (p *Pipeline) emitSidecar(l sidecarLogLine) {
-	p.cfg.Sidecar.Info(l.text, logkey.Part, "sidecar "+l.name)
+	l.text.Log(p.cfg.Sidecar, slog.LevelInfo, "a sidecar printed", logkey.Part, "sidecar "+l.name)
 }
 
 func (p *Pipeline) emit(open map[string]record, stream string) {
@@ -89,7 +94,7 @@ func (p *Pipeline) emit(open map[string]record, stream string) {
 		return
 	}
 	delete(open, stream)
-	r := slog.NewRecord(m.at, m.level, m.text, 0)
+	r := slog.NewRecord(m.at, m.level, redact.NodeSettings(m.text), 0)
 	if m.line.File != "" {
 		r.AddAttrs(slog.String("thread", m.line.Thread), slog.String("file", m.line.File), slog.String("func", m.line.Func))
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/private"
 )
 
 const (
@@ -105,12 +105,12 @@ func (p *Pipeline) Close() {
 // and is not kept among the recent lines that explain an exit. SidecarLine never blocks: it drops the line if the queue
 // is full.
 func (p *Pipeline) SidecarLine(name string, b []byte) {
-	text := redact.Trace(redact.Output(strings.TrimRight(string(b), "\r\n")))
+	text := strings.TrimRight(string(b), "\r\n")
 	if text == "" {
 		return
 	}
 	select {
-	case p.sidecarQueue <- sidecarLogLine{name, text}:
+	case p.sidecarQueue <- sidecarLogLine{name, private.NewOutput(text)}:
 	default:
 		p.dropped.Add(1)
 	}

@@ -140,12 +140,14 @@ func (s *Supervisor) concludeExit(c runningNode, seen runOutcome, begun time.Tim
 		exit.rebuildTime = max(exit.Ran-exit.upFor, time.Millisecond)
 	}
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
-	exit.Detail = redact.Text(exit.Detail)
+	exit.Detail = redact.Text(redact.NodeSettings(exit.Detail))
 	if seen.forced != "" { // the data is intact unless SIGKILL was needed
 		exit.Cause = seen.forced
 		exit.Suspect = signal == syscall.SIGKILL
 	}
-	exit.Lines = lines[max(0, len(lines)-20):]
+	for _, line := range lines[max(0, len(lines)-20):] {
+		exit.Lines = append(exit.Lines, redact.Text(redact.NodeSettings(line)))
+	}
 	return exit
 }
 

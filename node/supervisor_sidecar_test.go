@@ -67,7 +67,7 @@ func newSidecarRig(t *testing.T, change func(*Config), modes ...string) *sidecar
 	r.rig = newRig(t, "ok", func(c *Config) {
 		c.StartDown = true
 		c.Program = func(context.Context) (Program, error) { return *r.program.Load(), nil }
-		c.Pipeline = NewPipeline(PipelineConfig{Sidecar: slog.New(slog.NewTextHandler(r.log, nil)), OnEvent: func(e Event) {
+		c.Pipeline = NewPipeline(PipelineConfig{Sidecar: revealingLog(r.log), OnEvent: func(e Event) {
 			if e.Kind == EventProduced {
 				r.events.Add(1)
 			}
@@ -115,7 +115,7 @@ func TestSidecarsLiveWithTheNode(t *testing.T) {
 		t.Error("no process group of its own", pgid, sc)
 	}
 	poll.True(t, 10*time.Second, "the sidecar's output", func() bool { return strings.Contains(r.log.String(), "#27") })
-	if log := r.log.String(); !strings.Contains(log, `msg="hello of ok salt pepper" part="sidecar ok"`) {
+	if log := r.log.String(); !strings.Contains(log, `part="sidecar ok" output="hello of ok salt pepper"`) {
 		t.Error(log)
 	}
 	if r.events.Load() != 0 || strings.Contains(strings.Join(r.cfg.Pipeline.Lines(0), "\n"), "#27") {
@@ -261,13 +261,13 @@ func TestSidecarFloodPushesNothingOut(t *testing.T) {
 	}
 }
 
-func TestASidecarsShellTraceShowsNoValues(t *testing.T) {
+func TestASidecarsOutputIsPrivate(t *testing.T) {
 	var log logText
 	p := NewPipeline(PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
 	defer p.Close()
-	p.SidecarLine("x", []byte("+ upload --login correct-horse\n"))
-	poll.True(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "+ upload") })
+	p.SidecarLine("x", []byte("upload --login correct-horse\n"))
+	poll.True(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "sidecar x") })
 	if got := log.String(); strings.Contains(got, "correct-horse") {
-		t.Errorf("got %q, want the traced command without its values", got)
+		t.Errorf("an ordinary log has %q, want no output", got)
 	}
 }

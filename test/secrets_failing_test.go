@@ -31,8 +31,8 @@ import (
 )
 
 // TestFailuresTellNoSecret puts a marker into every key that is tagged secret, and into every file that such a key
-// names. Each hook and each outside service then prints all markers, and fails. The long names beside the markers
-// must stay readable.
+// names. Each outside service then repeats its request, each hook prints the secret files, and all fail. The long
+// names beside the markers must stay readable.
 func TestFailuresTellNoSecret(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug", Readers: 1})
@@ -113,22 +113,19 @@ func TestFailuresTellNoSecret(t *testing.T) {
 			l.check(line+" of "+m.ID, fmt.Append([]byte(out), err))
 		}
 	}
-	for where, text := range map[string]string{
-		"the support bundle": string(l.supportBundle(m1)), "the chat": files.Read(t, l.chat),
-		"the log": files.Read(t, filepath.Join(standby.Home, "manager.log")),
-	} {
-		if l.check(where, []byte(text)); !strings.Contains(text, longNames) {
-			t.Errorf("got %s without the names that the hooks print, want %q", where, longNames)
-		}
+	l.check("the support bundle", l.supportBundle(m1))
+	l.check("the chat", []byte(files.Read(t, l.chat)))
+	shown, err := b.command("logs", standby.ID, "--home", m1.Home, "--lines", "100000")
+	box.Must(t, err)
+	l.check("logs", []byte(shown))
+	if want := longNames + " I know ***"; !strings.Contains(shown, want) {
+		t.Errorf("got a log without what the hooks print, want %q", want)
 	}
 	for _, m := range b.Managers() {
 		b.Stop(m)
 		for _, file := range []string{filepath.Join(m.Home, "manager.log"), filepath.Join(m.Home, "raft", "raft.db")} {
 			l.check(file, []byte(files.Read(t, file)))
 		}
-	}
-	if history := files.Read(t, filepath.Join(m1.Home, "raft", "raft.db")); !strings.Contains(history, "I know ***") {
-		t.Error("got a raft log without a hook's output, want one that could have leaked")
 	}
 }
 
@@ -284,15 +281,14 @@ func (l *leaks) secretURL(key string) string {
 	return withLogin + "/file.tar?token=" + l.marker(key+" again")
 }
 
-// hook returns a program that prints the secrets of its member's files and settings, and fails.
+// hook returns a program that prints its member's secret files, and fails.
 func (l *leaks) hook(m *drill.Member, key string) string {
 	file := filepath.Join(m.Home, key)
 	script := fmt.Sprintf("#!/bin/sh\ncd %s\ntouch %s\n", m.Home, l.chat+"."+key)
 	if key == "notify.on_event" {
 		script += "cat >> " + l.chat + "\n"
 	}
-	script += `grep -Eoh 'Marker[A-Z0-9]+' config.toml *_file | sort -u |
-  xargs -n 2 echo ` + longNames + ` I know >&2
+	script += `grep -hv AWS_REGION *_file | xargs -n 2 echo ` + longNames + ` I know >&2
 tail -qn 2 *.key_file tls/*key* | xargs >&2
 exit 1
 `
@@ -362,13 +358,13 @@ func (l *leaks) check(where string, text []byte) {
 	}
 }
 
-func (l *leaks) supportBundle(m *drill.Member) []byte {
-	file := filepath.Join(l.T.TempDir(), "support.tar.gz")
-	_, err := l.command("support", "--home", m.Home, "--file", file)
-	box.Must(l.T, err)
-	archive, err := gzip.NewReader(strings.NewReader(files.Read(l.T, file)))
-	box.Must(l.T, err)
+func (b *sandbox) supportBundle(m *drill.Member) []byte {
+	file := filepath.Join(b.T.TempDir(), "support.tar.gz")
+	_, err := b.command("support", "--home", m.Home, "--file", file)
+	box.Must(b.T, err)
+	archive, err := gzip.NewReader(strings.NewReader(files.Read(b.T, file)))
+	box.Must(b.T, err)
 	text, err := io.ReadAll(archive)
-	box.Must(l.T, err)
+	box.Must(b.T, err)
 	return text
 }

@@ -69,6 +69,6 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("the node: %v", err)
 	}
-	served("/health", "nodeos does not answer")
+	served("/health", "node_silent")
 	served("/metrics", "roundtable_node_up 0")
 }

@@ -14,7 +14,7 @@ type LogPage struct {
 	Gap    bool      `json:"gap"`    // some lines that follow "after" have already been discarded
 }
 
-// LogLine is one message of a manager or its nodeos, without secrets.
+// LogLine is one message of a manager or its nodeos.
 type LogLine struct {
 	ID      int64  `json:"id"` // increases monotonically, even across restarts
 	At      string `json:"at"`
@@ -22,6 +22,8 @@ type LogLine struct {
 	Source  string `json:"source"`
 	Message string `json:"message"` // may have several lines
 	Fields  string `json:"fields"`  // key=value pairs
+	// Output is what a hook, a sidecar or a webhook printed. Unlike the rest, it may contain secrets.
+	Output string `json:"output,omitempty"`
 }
 
 // SupportFile is one element of the response to GET /cluster/members/:id/support.

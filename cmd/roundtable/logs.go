@@ -39,9 +39,11 @@ func logsCommand() *cobra.Command {
 	var filter client.LogFilter
 	cmd := remote(&cobra.Command{
 		Use: "logs MEMBER", Short: "Show the log of a member's manager and nodeos", Args: cobra.ExactArgs(1),
-		Long: `Shows a member's recent log, without secrets. You can ask any member: it forwards the request, even
-without a quorum. On the host of a stopped manager, the command shows the saved log. Needs the
-operate role.
+		Long: `Shows a member's recent log. You can ask any member: it forwards the request, even without a
+quorum. On the host of a stopped manager, the command shows the saved log. Needs the operate role.
+
+The log includes what hooks and sidecars printed, with any secret of theirs. To share a log, use
+"roundtable support", which leaves that out.
 
 Unless you pass --source nodeos, the line that nodeos logs for each block does not count toward
 --lines, and is left out on a terminal.`,
@@ -98,6 +100,9 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 		for _, line := range page.Lines {
 			if con.human() {
 				printLogLine(con.out, line)
+				if line.Output != "" {
+					con.out.Raw("    ", line.Output)
+				}
 				continue
 			}
 			raw, _ := json.Marshal(line) // cannot fail: only strings and a number
@@ -142,7 +147,8 @@ func isUnreachable(err error) bool {
 	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
 }
 
-// printLogLine indents continuation lines, so that they cannot be mistaken for separate messages.
+// printLogLine indents continuation lines, so that they cannot be mistaken for separate messages. It leaves out
+// the line's Output.
 func printLogLine(w *term.Printer, l wire.LogLine) {
 	first, rest, _ := strings.Cut(strings.TrimSpace(l.Message+"  "+l.Fields), "\n")
 	w.Raw("", fmt.Sprintf("%s %-5s %-7s %s", l.At, strings.ToUpper(l.Level), l.Source, first))

@@ -72,8 +72,10 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 					w.Line("%s: sent; the response was empty", t.Receiver)
 				case t.OK:
 					w.Line("%s: sent; it answered: %s", t.Receiver, t.Answer)
-				default:
+				case t.Answer == "":
 					w.Line("%s: %s", t.Receiver, term.Red.Paint("not sent: "+t.Error))
+				default:
+					w.Line("%s: %s; it answered: %s", t.Receiver, term.Red.Paint("not sent: "+t.Error), t.Answer)
 				}
 			}
 		})

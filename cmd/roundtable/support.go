@@ -42,8 +42,9 @@ func supportCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "support", Short: "Collect the status, configuration and logs of all members for a bug report", Args: cobra.NoArgs,
 		Long: `Writes one archive with each member's status, events, metrics, configuration and recent log. It contains
-addresses and account names, but no secrets. Anything missing is listed in the output and in
-the archive. It works without a quorum, and on the host of a stopped manager. Needs the operate role.`,
+addresses and account names, but no secrets, and nothing that jobs or hooks printed. Anything missing
+is listed in the output and in the archive. It works without a quorum, and on the host of a stopped
+manager. Needs the operate role.`,
 		Example: "roundtable support\nroundtable support --file /tmp/report.tar.gz",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		now := con.now().UTC()

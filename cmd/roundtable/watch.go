@@ -290,7 +290,7 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 		out.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		if s := w.Status(); worstSeverity(s) == wire.Critical {
 			out.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = fmt.Fprintln(out, s.Alerts[0].Text)
+			_, _ = fmt.Fprintln(out, s.Alerts[0].Code) // the text may quote nodeos, and this needs no token
 			return
 		}
 		_, _ = fmt.Fprintln(out, "ok")

@@ -207,10 +207,10 @@ func (l *loop) configure(c *config.Config, now time.Time) {
 	l.config = c
 	sends := map[string]sendFunc{}
 	if c.Notify.WebhookFile != "" {
-		sends[webhook] = func(ctx context.Context, m Message) (string, error) { return l.poster.post(ctx, c.Notify, m) }
+		sends[webhook] = func(ctx context.Context, m Message) (reply, error) { return l.poster.post(ctx, c.Notify, m) }
 	}
 	if c.Notify.OnEvent != "" {
-		sends[onEvent] = func(ctx context.Context, m Message) (string, error) { return runHook(ctx, c, m) }
+		sends[onEvent] = func(ctx context.Context, m Message) (reply, error) { return runHook(ctx, c, m) }
 	}
 	maps.DeleteFunc(l.receivers, func(name string, _ *receiver) bool { return sends[name] == nil })
 	for name, send := range sends {
@@ -281,6 +281,7 @@ func (l *loop) finish(res result) {
 	now := l.cfg.Now()
 	r := res.to
 	r.done(res, now)
+	res.answer.log(l.cfg.Log, r.name, res.err)
 	if res.err != nil {
 		l.counts.Add(countFailed, 1)
 		level := slog.LevelDebug
@@ -292,7 +293,7 @@ func (l *loop) finish(res result) {
 		return
 	}
 	l.counts.Add(countSent, 1)
-	l.cfg.Log.Info("notification sent", "to", r.name, "events", len(res.sent), "answer", res.answer)
+	l.cfg.Log.Info("notification sent", "to", r.name, "events", len(res.sent), "answer", res.answer.status)
 	if len(l.receivers) > 0 {
 		l.publish(now)
 	}

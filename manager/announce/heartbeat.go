@@ -23,6 +23,9 @@ const (
 	withheldAfter  = 10 * time.Second // shorter pauses, as in a handoff, are not logged
 )
 
+// heartbeat is the name of the monitor among the receivers.
+const heartbeat = "heartbeat"
+
 // Heartbeat calls an outside monitor while the cluster is known to be producing and can deliver notifications, so that
 // the monitor raises an alarm when the calls stop.
 //
@@ -31,7 +34,7 @@ const (
 type Heartbeat struct {
 	settings func() *config.Config
 	log      *slog.Logger
-	call     func(context.Context, config.Notify) (string, error)
+	call     func(context.Context, config.Notify) (reply, error)
 	own      atomic.Pointer[lastCall] // nil: the heartbeat is off
 	counts   meter.Tally
 
@@ -191,6 +194,7 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 		h.own.Store(&lastCall{tried: started, accepted: before.accepted, problem: sanitize(err.Error())})
 		if before.problem == "" {
 			h.log.Warn("heartbeat not sent", logkey.Err, err)
+			answer.log(h.log, heartbeat, err)
 		}
 	default:
 		h.counts.Add(countSent, 1)
@@ -200,21 +204,21 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 		if before.problem != "" || before.accepted.IsZero() {
 			level = slog.LevelInfo
 		}
-		h.log.Log(ctx, level, "heartbeat sent", "answer", answer)
+		h.log.Log(ctx, level, "heartbeat sent", "answer", answer.status)
+		answer.log(h.log, heartbeat, nil)
 	}
 }
 
-// ping calls the heartbeat URL and returns the monitor's response as one line. It uses GET, which needs no
-// agreement on a format.
-func (p *poster) ping(ctx context.Context, n config.Notify) (string, error) {
+// ping calls the heartbeat URL. It uses GET, which needs no agreement on a format.
+func (p *poster) ping(ctx context.Context, n config.Notify) (reply, error) {
 	const key = "notify.heartbeat_file"
 	to, err := n.Heartbeat()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", key, err)
+		return reply{}, fmt.Errorf("%s: %w", key, err)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
 	if err != nil {
-		return "", errors.New(key + ": the URL is not valid for a request") // the error would quote it
+		return reply{}, errors.New(key + ": the URL is not valid for a request") // the error would quote it
 	}
 	r.Header.Set("User-Agent", "roundtable")
 	return p.do(r, to, key)

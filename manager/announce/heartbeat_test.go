@@ -41,15 +41,15 @@ func newMonitored(t *testing.T) *monitored {
 	log := slog.New(slog.NewTextHandler(m, nil))
 	for _, id := range []string{"a", "b", "c"} {
 		m.members[id] = NewHeartbeat(func() *config.Config { return c }, log.With("member", id))
-		m.members[id].call = func(context.Context, config.Notify) (string, error) {
+		m.members[id].call = func(context.Context, config.Notify) (reply, error) {
 			time.Sleep(200 * time.Millisecond)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if id == m.dead || strings.Contains(m.cutOff, id) {
-				return "", errors.New("no route")
+				return reply{}, errors.New("no route")
 			}
 			m.calls = append(m.calls, id)
-			return "200 OK", nil
+			return reply{status: "200 OK"}, nil
 		}
 	}
 	for id, h := range m.members {
@@ -177,7 +177,7 @@ func TestTryCallsTheHeartbeatAndKeepsItsURLSecret(t *testing.T) {
 		o := Try(t.Context(), c, time.Now())[0]
 		got := o.Answer
 		if o.Err != nil {
-			got = o.Err.Error()
+			got = o.Err.Error() + ": " + o.Answer
 		}
 		if (o.Err == nil) != (path == "/up/") || !strings.Contains(got, want) || strings.Contains(got, secret) {
 			t.Errorf("%s: %+v", path, o)

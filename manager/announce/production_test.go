@@ -36,9 +36,9 @@ func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
 	l := &loop{Announcer: a, config: config.Default(), results: make(chan result, 1)}
 	l.alerts = func() []wire.Alert { return nil }
 	var sent Message
-	r := &receiver{tracker: newTracker(), send: func(_ context.Context, m Message) (string, error) {
+	r := &receiver{tracker: newTracker(), send: func(_ context.Context, m Message) (reply, error) {
 		sent = m
-		return "", nil
+		return reply{}, nil
 	}}
 	var due []notification
 	for _, e := range events {

@@ -16,8 +16,8 @@ const (
 	maxOutageRetry = time.Minute // while an outage is waiting to be reported
 )
 
-// sendFunc delivers a message and returns the receiver's response in one line.
-type sendFunc func(context.Context, Message) (string, error)
+// sendFunc delivers a message.
+type sendFunc func(context.Context, Message) (reply, error)
 
 // receiver is one notification destination. Each has its own tracker and log, so deliveries are independent. Only the
 // announcer's goroutine uses it; send runs in a separate goroutine.
@@ -79,7 +79,7 @@ type result struct {
 	sent     []notification
 	reported production
 	dropped  uint64 // as reported in the message
-	answer   string
+	answer   reply
 	err      error
 }
 

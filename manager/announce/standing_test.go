@@ -81,9 +81,9 @@ func TestARemovedMemberSendsNothing(t *testing.T) {
 				return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody, Request: r}, nil
 			})
 			h := NewHeartbeat(settings, slog.New(slog.DiscardHandler))
-			h.call = func(context.Context, config.Notify) (string, error) {
+			h.call = func(context.Context, config.Notify) (reply, error) {
 				heartbeats.Add(1)
-				return "200 OK", nil
+				return reply{status: "200 OK"}, nil
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()

@@ -2,6 +2,7 @@ package announce
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"roundtable/api/wire"
@@ -15,6 +16,19 @@ type Outcome struct {
 	Err      error  `json:"-"`        // contains no secret
 }
 
+// newOutcome shows the whole reply, because only the home's owner sends a test message, from the member's host.
+func newOutcome(receiver string, r reply, err error) Outcome {
+	text := sanitize(strings.ReplaceAll(r.text.Reveal(), "\n", " | "))
+	switch {
+	case err != nil || r.status == "": // an error has the status already
+	case text == "":
+		text = r.status
+	default:
+		text = r.status + ": " + text
+	}
+	return Outcome{Receiver: receiver, Answer: text, Err: err}
+}
+
 // Try sends a test message to every configured receiver, and calls the heartbeat URL regardless of the cluster's state.
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
@@ -24,15 +38,15 @@ func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	var list []Outcome
 	if c.Notify.WebhookFile != "" {
 		answer, err := newPoster().post(ctx, c.Notify, m)
-		list = append(list, Outcome{webhook, answer, err})
+		list = append(list, newOutcome(webhook, answer, err))
 	}
 	if c.Notify.OnEvent != "" {
 		answer, err := runHook(ctx, c, m)
-		list = append(list, Outcome{onEvent, answer, err})
+		list = append(list, newOutcome(onEvent, answer, err))
 	}
 	if c.Notify.HeartbeatFile != "" {
 		answer, err := newPoster().ping(ctx, c.Notify)
-		list = append(list, Outcome{"heartbeat", answer, err})
+		list = append(list, newOutcome(heartbeat, answer, err))
 	}
 	return list
 }

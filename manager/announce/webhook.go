@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/lib/backoff"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/netfault"
+	"roundtable/internal/lib/private"
 )
 
 const (
@@ -45,24 +46,23 @@ func newPoster() *poster {
 	}}
 }
 
-// post sends a message and returns the receiver's response as one line.
-func (p *poster) post(ctx context.Context, n config.Notify, m Message) (string, error) {
+// post sends a message.
+func (p *poster) post(ctx context.Context, n config.Notify, m Message) (reply, error) {
 	to, err := n.Webhook()
 	if err != nil {
-		return "", fmt.Errorf("notify.webhook_file: %w", err)
+		return reply{}, fmt.Errorf("notify.webhook_file: %w", err)
 	}
 	out := newRequest(n.Format, to, m)
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, out.url.String(), bytes.NewReader(out.body))
 	if err != nil {
-		return "", errors.New("notify.webhook_file: the URL is not valid for a request") // the error would quote it
+		return reply{}, errors.New("notify.webhook_file: the URL is not valid for a request") // the error would quote it
 	}
 	r.Header = out.header
 	return p.do(r, to, "notify.webhook_file")
 }
 
-// do sends a request and returns the response as one line. to is the secret URL; key is the setting that names its
-// file.
-func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
+// do sends a request. to is the secret URL; key is the setting that names its file.
+func (p *poster) do(r *http.Request, to *url.URL, key string) (reply, error) {
 	r.Header.Set("User-Agent", "roundtable")
 	resp, err := p.client.Do(r)
 	if err != nil {
@@ -73,22 +73,20 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 			err = errors.New("no answer within " + postTimeout.String())
 		}
 		failed := &postError{text: fmt.Sprintf("%s: %s", to.Host, redact(to, err.Error()))}
-		return "", hint.With(failed, hint.Of(err))
+		return reply{}, hint.With(failed, hint.Of(err))
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse)) // only displayed, so a partial body will do
 	status := strings.TrimSpace(fmt.Sprintf("%d %s", resp.StatusCode, http.StatusText(resp.StatusCode)))
-	if body := sanitize(redact(to, string(text))); body != "" {
-		status += ": " + body
-	}
+	answer := reply{status: status, text: private.NewOutput(sanitize(redact(to, string(text))))}
 	switch code := resp.StatusCode; {
 	case code >= 200 && code < 300:
-		return status, nil
+		return answer, nil
 	case code >= 300 && code < 400:
 		message := fmt.Sprintf("%s answered %d, a redirect; it is not followed, since the URL is a secret", to.Host, code)
-		return "", hint.Withf(&postError{text: message}, "write the final URL into %s", key)
+		return answer, hint.Withf(&postError{text: message}, "write the final URL into %s", key)
 	}
-	return "", &postError{to.Host + " answered " + status, min(backoff.RetryAfter(resp.Header), maxRetryAfter)}
+	return answer, &postError{to.Host + " answered " + status, min(backoff.RetryAfter(resp.Header), maxRetryAfter)}
 }
 
 // minSecret is the minimum length of a URL part that may be secret.

@@ -159,7 +159,7 @@ func TestReceivers(t *testing.T) {
 		}, "", 0},
 		{"refuses", func(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, `{"ok":false,"token":"s3cr3t-t0k3n","you":"`+r.URL.RequestURI()+`"}`, http.StatusForbidden)
-		}, `403 Forbidden: {"ok":false,"token":"***","you":"***"}`, 0},
+		}, "403 Forbidden", 0},
 		{"hangs", func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the client is gone
 			select {
@@ -181,15 +181,16 @@ func TestReceivers(t *testing.T) {
 			if took := time.Since(begun); took > 10*time.Second {
 				t.Errorf("took %s", took)
 			}
-			if (c.want == "") != (err == nil) || len([]rune(answer)) > maxLine+20 {
-				t.Fatalf("%v, %.100q", err, answer)
+			if (c.want == "") != (err == nil) || len([]rune(answer.text.Reveal())) > maxLine+20 {
+				t.Fatalf("%v, %.100q", err, answer.text.Reveal())
 			}
 			if err == nil {
 				return
 			}
 			var postErr *postError
 			if !errors.As(err, &postErr) || postErr.retryAfter != c.retryAfter || !strings.Contains(err.Error(), c.want) ||
-				strings.Contains(err.Error(), "s3cr3t") || strings.Contains(err.Error(), "T0001") {
+				strings.Contains(err.Error(), "token") || strings.Contains(err.Error()+answer.text.Reveal(), "s3cr3t") ||
+				strings.Contains(err.Error()+answer.text.Reveal(), "T0001") {
 				t.Errorf("%#v", err)
 			}
 		})
@@ -228,8 +229,8 @@ func TestHook(t *testing.T) {
 	m.Events[0].Member = "$(touch " + dir + "/owned)"
 	write(`cat > "${0%/*}/stdin"; printf '%s' "$ROUNDTABLE_TEXT" > "${0%/*}/text"; echo "$ROUNDTABLE_SEVERITY $ROUNDTABLE_CODE $ROUNDTABLE_MEMBER"`, 0o700)
 	output, err := runHook(t.Context(), c, m)
-	if want := "critical holder_unfit " + m.Events[0].Member; err != nil || output != want {
-		t.Errorf("%q, %v", output, err)
+	if want := "critical holder_unfit " + m.Events[0].Member; err != nil || output.text.Reveal() != want {
+		t.Errorf("%q, %v", output.text.Reveal(), err)
 	}
 	var got Message
 	text, err := os.ReadFile(filepath.Join(dir, "stdin"))

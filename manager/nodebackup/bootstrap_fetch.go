@@ -223,15 +223,15 @@ func (s *starter) runScript(ctx context.Context, script, staging string) (string
 	}
 	c := s.cfg()
 	chain, _ := s.chain()
-	ctx, stop := context.WithTimeout(ctx, maxScriptTime) // or RunHook would apply the short limit of a hook
+	ctx, stop := context.WithTimeout(ctx, maxScriptTime) // or the short limit of a hook would apply
 	defer stop()
 	ctx, cancel := untilIdle(ctx, c.Backup.StepLimit.D(), staging)
 	defer cancel()
-	lines, err := node.RunHook(ctx, script, nil, []string{
+	_, err := node.Hook{Path: script, Log: s.log, Env: []string{
 		"ROUNDTABLE_FOLDER=" + staging, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		"ROUNDTABLE_DATA=" + c.Node.DataDir,
 		"ROUNDTABLE_CHAIN_ID=" + chain,
-	})
+	}}.Run(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), errScriptIdle) {
 		err = hint.With(fmt.Errorf("%w for %s: %w", errScriptIdle, c.Backup.StepLimit, err),
 			"let it write its files to $ROUNDTABLE_FOLDER, or raise backup.step_limit")
@@ -239,7 +239,7 @@ func (s *starter) runScript(ctx context.Context, script, staging string) (string
 	if err != nil {
 		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
-	s.log.Info("bootstrap.script has run", "script", script, "said", strings.Join(lines, " | "))
+	s.log.Info("bootstrap.script has run", "script", script)
 	dir, err := chainRoot(staging)
 	if err == nil {
 		err = s.data.SyncTree(dir)

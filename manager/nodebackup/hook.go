@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"roundtable/logkey"
 	"roundtable/node"
@@ -21,11 +20,10 @@ func (b *backups) preHook(ctx context.Context, j *journal) error {
 	if hook == "" || j.Hooked {
 		return nil
 	}
-	lines, err := b.runHook(ctx, hook, j, "")
-	if err != nil {
+	if err := b.runHook(ctx, hook, j, ""); err != nil {
 		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
-	b.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
+	b.log.Info("the hook before an operation on a backup has run", "hook", hook)
 	j.Hooked = true
 	return b.save(j, "note the hook")
 }
@@ -46,25 +44,25 @@ func (b *backups) postHook(ctx context.Context, j *journal, outcome string) {
 }
 
 func (b *backups) runPostHook(ctx context.Context, hook string, j *journal, outcome string) {
-	lines, err := b.runHook(context.WithoutCancel(ctx), hook, j, outcome)
-	if err != nil {
+	if err := b.runHook(context.WithoutCancel(ctx), hook, j, outcome); err != nil {
 		b.log.Error("the hook after an operation on a backup failed", logkey.Err, err)
 		b.alarm("backup", "", fmt.Sprintf("backup.post_hook failed after %s %d: %v", j.Kind, j.Operation, err))
 		return
 	}
-	b.log.Info("the hook after an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
+	b.log.Info("the hook after an operation on a backup has run", "hook", hook)
 }
 
-func (b *backups) runHook(ctx context.Context, hook string, j *journal, outcome string) ([]string, error) {
+func (b *backups) runHook(ctx context.Context, hook string, j *journal, outcome string) error {
 	if err := b.cfg().CheckProgram(hook); err != nil {
-		return nil, err
+		return err
 	}
 	c := b.cfg()
 	ctx, cancel := context.WithTimeout(ctx, c.Backup.HookTimeout.D())
 	defer cancel()
-	return node.RunHook(ctx, hook, nil, []string{
+	_, err := node.Hook{Path: hook, Log: b.log, Env: []string{
 		"ROUNDTABLE_KIND=" + j.Kind, fmt.Sprintf("ROUNDTABLE_OPERATION=%d", j.Operation), "ROUNDTABLE_BACKUP=" + j.Backup,
 		"ROUNDTABLE_REPOSITORY=" + j.Repository, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		"ROUNDTABLE_DATA=" + c.Node.DataDir, "ROUNDTABLE_OUTCOME=" + outcome,
-	})
+	}}.Run(ctx)
+	return err
 }

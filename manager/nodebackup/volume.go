@@ -17,7 +17,7 @@ func (b *backups) takeVolumeSnapshot(ctx context.Context, driver, dir string, j 
 	if err := b.cfg().CheckProgram(driver); err != nil {
 		return err
 	}
-	volume := node.Volume{Path: driver}
+	volume := node.Volume{Path: driver, Log: b.log}
 	if j.Volume != "" {
 		if err := volume.Release(ctx, j.Volume); err != nil {
 			return fmt.Errorf("release the volume snapshot of an earlier attempt: %w", err)
@@ -82,7 +82,7 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 	err := b.cfg().CheckProgram(driver)
 	if err == nil {
-		err = node.Volume{Path: driver}.Release(ctx, j.Volume)
+		err = node.Volume{Path: driver, Log: b.log}.Release(ctx, j.Volume)
 	}
 	if err != nil {
 		b.log.Warn("the image of a volume is still there", logkey.Text, "cannot release the volume snapshot",

@@ -3,7 +3,6 @@ package nodeupdate
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -140,13 +139,13 @@ func (u *Updater) Ready(ctx context.Context, up fsm.Upgrade) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Upgrade.HookTimeout.D())
 	defer cancel()
 	v, _ := u.Node.Monitor.View()
-	lines, err := node.RunHook(ctx, hook, nil, []string{
+	_, err := node.Hook{Path: hook, Log: u.Log, Env: []string{
 		"ROUNDTABLE_TAG=" + up.Tag, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		fmt.Sprintf("ROUNDTABLE_BLOCK=%d", v.Head.Num),
-	})
+	}}.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
-	u.Log.Info("the hook before an upgrade has run", "hook", hook, "said", strings.Join(lines, " | "))
+	u.Log.Info("the hook before an upgrade has run", "hook", hook)
 	return nil
 }

@@ -71,7 +71,7 @@ var fastTier = []suite{
 			{packages: "test/jobs", names: "TransfersTakeEffectOnceThroughKills"},
 			{packages: "test/backup", names: "PowerLoss"},
 			{packages: "manager", names: "APanickingFeatureCostsNoSlot"},
-			{packages: "test", names: "NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
+			{packages: "test", names: "NoSecretIsTold OutputOfJobsAndHooksStaysOnItsHost ColdStartKeepsTheNewestBlocks " +
 				"FounderThatLostItsDisk ForgedLine RogueSigner NodeStopsCleanlyWithItsKeeper SIGTERMIsAHandoff WrongKey " +
 				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump TheKeeper"},
 		}},

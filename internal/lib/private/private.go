@@ -2,10 +2,11 @@
 //
 // Such output can contain any secret, in any encoding, so no filter can make it safe to publish. It stays on its host,
 // and only routes that require the role operate return it. An Output therefore gives its text to nothing but Reveal:
-// fmt and slog print a placeholder, and encoders fail. test/arch_test.go lists the files that may call Reveal.
+// fmt and slog print a placeholder, and encoders fail. test/private_test.go lists the files that may call Reveal.
 package private
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,17 @@ type Output struct {
 
 // NewOutput wraps text.
 func NewOutput(text string) Output { return Output{text: func() string { return text }} }
+
+// IsEmpty reports whether nothing was printed.
+func (o Output) IsEmpty() bool { return o.Reveal() == "" }
+
+// Log passes output to the member's own log, which `roundtable logs` shows. The manager's handler keeps such a record
+// from the journal. Empty output is dropped.
+func (o Output) Log(log *slog.Logger, level slog.Level, message string, args ...any) {
+	if !o.IsEmpty() {
+		log.Log(context.Background(), level, message, append(args, "output", o)...)
+	}
+}
 
 // Reveal returns the text. Write it only to a private file on this host, or to an answer for the role operate.
 func (o Output) Reveal() string {

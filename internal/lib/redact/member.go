@@ -12,12 +12,21 @@ import (
 )
 
 var (
-	member Redactor
-	source atomic.Pointer[secretSource]
+	member, nodeSettings Redactor
+	source               atomic.Pointer[secretSource]
 )
 
+// Secrets are the exact values that a member hides.
+type Secrets struct {
+	// Own are the member's credentials. They are hidden in all text.
+	Own []string
+	// NodeSettings are the values that nodeos was given and that may be secret. Many are not, so they are hidden only
+	// in nodeos' messages.
+	NodeSettings []string
+}
+
 type secretSource struct {
-	read func() []string
+	read func() Secrets
 	busy chan struct{} // holds a token while read runs
 }
 
@@ -25,15 +34,18 @@ type secretSource struct {
 const refreshTimeout = time.Second
 
 // Follow registers the function that reads the member's secrets, and calls it immediately.
-func Follow(read func() []string) {
+func Follow(read func() Secrets) {
 	source.Store(&secretSource{read, make(chan struct{}, 1)})
 	Refresh()
 }
 
 // Learn adds to the member's known secrets.
-func Learn(values []string) { member.Learn(values) }
+func Learn(s Secrets) {
+	member.Learn(s.Own)
+	nodeSettings.Learn(s.NodeSettings)
+}
 
-// Refresh reads the member's secrets again. Call it before running a program that may print them.
+// Refresh reads the member's secrets again. Call it before showing text that may contain them.
 func Refresh() {
 	s := source.Load()
 	if s == nil {
@@ -56,10 +68,16 @@ func Refresh() {
 	}
 }
 
-// Output hides the member's secrets in the output of another program or a server.
-func Output(text string) string { return member.Redact(text) }
+// NodeSettings hides the values of nodeos' settings that may be secret, in a message of nodeos.
+func NodeSettings(text string) string { return nodeSettings.hideKnown(text) }
 
-// Text hides the member's secrets in our own messages, which may quote other programs. Unlike Output, it preserves URL
+// Output hides all that may be secret in a message of nodeos, for a caller that does not get it through the log.
+func Output(text string) string { return Shared(NodeSettings(text)) }
+
+// Shared hides the member's secrets, and the logins and queries of URLs, in text for a bug report.
+func Shared(text string) string { return member.Redact(text) }
+
+// Text hides the member's secrets in our own messages, which may quote other programs. Unlike Shared, it preserves URL
 // queries, and advice such as PUBLIC=KEY:PRIVATE.
 func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 

@@ -11,7 +11,7 @@ import (
 const secret = "Zq7marker0fTheStoreKey41"
 
 func TestText(t *testing.T) {
-	Learn([]string{secret, "swordfish"})
+	Learn(Secrets{Own: []string{secret, "swordfish"}})
 	for text, want := range map[string]string{
 		"with swordfish":                     "with ***",
 		"KEY=" + secret:                      "KEY=***",
@@ -39,7 +39,7 @@ func TestAKeyIsFoundAfterAnEscapedLineBreak(t *testing.T) {
 }
 
 func TestFieldsHidesOnlySentences(t *testing.T) {
-	Learn([]string{secret})
+	Learn(Secrets{Own: []string{secret}})
 	type part struct{ Problem string }
 	type command struct {
 		ID, Reason string
@@ -55,8 +55,19 @@ func TestFieldsHidesOnlySentences(t *testing.T) {
 	}
 }
 
+func TestASettingOfNodeosIsHiddenOnlyInItsMessages(t *testing.T) {
+	Learn(Secrets{NodeSettings: []string{"production"}})
+	const text = "production has stopped"
+	if got, want := Output(text), "*** has stopped"; got != want {
+		t.Errorf("Output: got %q, want %q", got, want)
+	}
+	if got := Shared(Text(text)); got != text {
+		t.Errorf("our own sentence: got %q, want %q", got, text)
+	}
+}
+
 func TestHandler(t *testing.T) {
-	Learn([]string{secret})
+	Learn(Secrets{Own: []string{secret}})
 	var out bytes.Buffer
 	log := slog.New(Handler(slog.NewJSONHandler(&out, nil))).With("with", secret).WithGroup("g")
 	log.Info(secret, "err", errors.New(secret), "lines", []string{secret}, slog.Group("inner", "text", secret),
@@ -68,7 +79,7 @@ func TestHandler(t *testing.T) {
 
 func TestRefreshLearnsARotatedSecret(t *testing.T) {
 	current := "FirstSecretOfTheStore"
-	Follow(func() []string { return []string{current} })
+	Follow(func() Secrets { return Secrets{Own: []string{current}} })
 	current = "SecondSecretOfTheStore"
 	Refresh()
 	if got := Output("FirstSecretOfTheStore SecondSecretOfTheStore"); got != "*** ***" {

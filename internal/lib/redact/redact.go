@@ -1,7 +1,7 @@
-// Package redact hides secrets in messages and output that leave a member. It recognizes a secret by its value or its
-// format.
+// Package redact masks private keys and tokens, which have fixed formats, and the exact values of a member's own
+// secrets. It cannot make arbitrary output safe: what jobs and hooks print is kept in by package private.
 //
-// A process serves one member, and has one redactor: see member.go. Apply Output to another program's output before
+// A process serves one member, and has one redactor: see member.go. Apply Output to a message of nodeos before
 // truncating it. Text is the second line of defense, applied to the log, the raft log, gossip and the API.
 package redact
 
@@ -72,12 +72,6 @@ func hideLogins(text string) string {
 	return login.ReplaceAllString(text, "://"+Hidden+"@")
 }
 
-var traceLine = regexp.MustCompile(`^(\++ [^\s=]+[ =]).+`)
-
-// Trace reduces a shell trace line (set -x) to its command or variable name. The rest may contain any secret that the
-// script has read.
-func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+Hidden) }
-
 // Keys hides private keys and tokens.
 func Keys(text string) string { return hideCredentials(NodeLine(text)) }
 
@@ -143,7 +137,7 @@ func (r *Redactor) Learn(values []string) {
 		}
 	}
 	if len(r.known) > before {
-		r.replacer.Store(Replacer(r.known, func(string) string { return Hidden }))
+		r.replacer.Store(newMasker(r.known))
 	}
 }
 
@@ -157,12 +151,12 @@ func (r *Redactor) hideKnown(text string) string {
 	return text
 }
 
-// Replacer replaces each key of a map with the result of with(key). If two keys share a prefix, the longer one wins.
-func Replacer[V any](keys map[string]V, with func(key string) string) *strings.Replacer {
+// newMasker replaces each value with Hidden. If two values share a prefix, the longer one wins.
+func newMasker(values map[string]bool) *strings.Replacer {
 	var pairs []string
 	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) }
-	for _, key := range slices.SortedFunc(maps.Keys(keys), longestFirst) {
-		pairs = append(pairs, key, with(key))
+	for _, value := range slices.SortedFunc(maps.Keys(values), longestFirst) {
+		pairs = append(pairs, value, Hidden)
 	}
 	return strings.NewReplacer(pairs...)
 }

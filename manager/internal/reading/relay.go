@@ -28,7 +28,7 @@ func (r *logForwarder) line(text []byte) {
 	var fields map[string]json.RawMessage
 	var level slog.Level
 	if json.Unmarshal(text, &fields) != nil || level.UnmarshalJSON(fields[slog.LevelKey]) != nil {
-		if output := redact.Output(string(bytes.TrimSpace(text))); output != "" {
+		if output := redact.Shared(string(bytes.TrimSpace(text))); output != "" {
 			r.firstError = cmp.Or(r.firstError, output)
 			r.log.Warn("the reader printed", "line", output)
 		}

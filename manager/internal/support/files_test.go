@@ -19,7 +19,7 @@ func TestALongConfigINIIsReadToItsEnd(t *testing.T) {
 	if err := os.WriteFile(nodeConfigFile(c), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := secretsOf(c); !slices.Contains(got, secret) {
+	if got := secretsOf(c).NodeSettings; !slices.Contains(got, secret) {
 		t.Errorf("got %d secrets, want the password among them", len(got))
 	}
 	files := NewLog(func() *config.Config { return c }).ConfigFiles()

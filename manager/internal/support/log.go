@@ -4,8 +4,9 @@
 // Logging only appends to a bounded buffer. Readers, including the one that saves the log to disk, fetch pages from it
 // and keep their own position, so a slow reader loses lines but never delays the manager or nodeos.
 //
-// Configurations are filtered through allow-lists. All other text is searched for the exact values of the member's
-// secrets (secrets.go), and then for anything that looks like a secret. Start with log.go.
+// Configurations are filtered through allow-lists. What hooks print is kept in a field of its own, which a bug report
+// leaves out. In all text, private keys and the exact values of the member's secrets (secrets.go) are masked. Start
+// with log.go.
 package support
 
 import (
@@ -21,6 +22,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/internal/feature/blockline"
+	"roundtable/internal/lib/private"
 	"roundtable/logkey"
 )
 
@@ -58,7 +60,7 @@ func NewLog(settings func() *config.Config) *Log {
 	return &Log{settings: settings, size: map[lineClass]int{}, lost: map[lineClass]int64{}}
 }
 
-func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + lineOverhead }
+func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + len(l.Output) + lineOverhead }
 
 // add appends a line, raising its ID if necessary to keep IDs increasing.
 func (l *Log) add(line wire.LogLine) {
@@ -106,7 +108,9 @@ func (l *Log) Page(q Query) wire.LogPage {
 func (l *Log) redactLines(lines []wire.LogLine) {
 	for i := range lines {
 		line := &lines[i]
-		line.Message, line.Fields = l.redact(line.Message), l.redact(line.Fields)
+		line.Message = l.redact(line.Message)
+		line.Fields = l.redact(line.Fields)
+		line.Output = l.redact(line.Output)
 	}
 }
 
@@ -172,7 +176,8 @@ func (l *Log) await(ctx context.Context, after int64) {
 	}
 }
 
-// Handler returns a handler that stores each record that next accepts, and then forwards it.
+// Handler returns a handler that stores each record that next accepts, and then forwards it. A record with a
+// private.Output is not forwarded, because a journal has other readers, and is often shipped elsewhere.
 func (l *Log) Handler(next slog.Handler) slog.Handler {
 	buffer := &fieldBuffer{}
 	fieldsOnly := func(groups []string, a slog.Attr) slog.Attr {
@@ -199,8 +204,7 @@ type recorder struct {
 }
 
 func (h recorder) Handle(ctx context.Context, r slog.Record) error {
-	untimed := r
-	untimed.Time = time.Time{}
+	untimed, output := splitOutput(r)
 	h.buffer.Lock()
 	h.buffer.Reset()
 	_ = h.fields.Handle(ctx, untimed) // writing to a buffer cannot fail
@@ -209,9 +213,28 @@ func (h recorder) Handle(ctx context.Context, r slog.Record) error {
 	level := levels[min(max(int(r.Level-slog.LevelDebug)/4, 0), len(levels)-1)]
 	h.log.add(wire.LogLine{
 		ID: r.Time.UnixMicro(), At: wire.FormatTime(r.Time), Level: level, Source: h.source,
-		Message: shorten(r.Message), Fields: shorten(fields),
+		Message: shorten(r.Message), Fields: shorten(fields), Output: shorten(output.Reveal()),
 	})
+	if !output.IsEmpty() {
+		return nil
+	}
 	return h.Handler.Handle(ctx, r)
+}
+
+// splitOutput returns a record's other attributes, in a record without a time, and its private output.
+func splitOutput(r slog.Record) (rest slog.Record, output private.Output) {
+	rest.Level = r.Level
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Value.Kind() == slog.KindLogValuer {
+			if found, ok := a.Value.LogValuer().(private.Output); ok {
+				output = found
+				return true
+			}
+		}
+		rest.AddAttrs(a)
+		return true
+	})
+	return rest, output
 }
 
 func (h recorder) WithAttrs(attrs []slog.Attr) slog.Handler {

@@ -23,4 +23,4 @@ func RedactJSON(document string) string {
 }
 
 // redact hides the member's secrets in text, and makes it printable.
-func (l *Log) redact(text string) string { return printable(redact.Output(text)) }
+func (l *Log) redact(text string) string { return printable(redact.Shared(text)) }

@@ -1,6 +1,7 @@
 package support
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"roundtable/config"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/finalizerkey"
-	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stuck"
 	"roundtable/manager/internal/jobs"
@@ -20,23 +20,43 @@ import (
 // HideSecrets keeps the process-wide redactor updated with a member's secrets. settings returns the current
 // configuration.
 func HideSecrets(settings func() *config.Config) {
-	redact.Follow(func() []string { return secretsOf(settings()) })
+	redact.Follow(func() redact.Secrets { return secretsOf(settings()) })
 }
 
-// secretsOf collects the values of a member's secrets from its configuration, its files and the environment.
-func secretsOf(c *config.Config) []string {
-	values := secretSettings(c)
+func secretsOf(c *config.Config) redact.Secrets {
+	return redact.Secrets{Own: credentialsOf(c), NodeSettings: secretNodeSettings(c)}
+}
+
+// credentialsOf returns the secrets in a member's secret files, in its URLs and in its environment.
+func credentialsOf(c *config.Config) []string {
+	values := secrets.Credentials(strings.Join(os.Environ(), "\n"))
 	for _, file := range jobs.SecretFiles(c) {
-		values = append(values, findIn(file, secrets.InFile)...)
+		// A file that hangs must not keep the others from being read. What it gave earlier stays hidden.
+		found, _ := stuck.Try(file, func() ([]string, error) { return secrets.OfFile(file), nil })
+		values = append(values, found...)
 	}
-	for _, program := range secrets.Tagged(c, "program") {
-		values = append(values, findIn(program, secrets.InScript)...)
+	for _, address := range slices.Concat(secrets.Tagged(c, "url"), c.Cluster.OutsideAPIs, c.LastResort.APIs) {
+		values = append(values, secrets.OfURL(address)...)
 	}
-	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) || secrets.AssignsSecret(name, value) {
-			values = append(values, secrets.Sift(entry, []string{value})...)
+	return values
+}
+
+// secretNodeSettings returns the values that nodeos may print and that may be secret: those of node.env, of options
+// that hold keys, and of unknown plugins' options.
+func secretNodeSettings(c *config.Config) []string {
+	values := slices.Collect(maps.Values(c.Node.Env))
+	for _, s := range nodeSettings(c) {
+		if nodeargs.MayBeSecret(s.Key) {
+			values = append(values, strings.Trim(s.Value, `"`))
 		}
 	}
+	return slices.DeleteFunc(values, func(value string) bool {
+		_, err := strconv.Atoi(value)
+		return err == nil // hiding a number would garble block numbers
+	})
+}
+
+func nodeSettings(c *config.Config) []nodeargs.Setting {
 	settings := nodeargs.Parse(c.Node.Args).Settings()
 	keyFile := filepath.Join(c.Manager.Home, finalizerkey.File)
 	template, _ := c.Template()
@@ -47,58 +67,7 @@ func secretsOf(c *config.Config) []string {
 			settings = append(settings, parsed...)
 		}
 	}
-	for _, s := range settings {
-		if _, err := strconv.Atoi(s.Value); err != nil && nodeargs.MayBeSecret(s.Key) && !s.IsHarmless() { // hiding a number would garble the log
-			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
-		}
-	}
-	names := publishedNames(c, settings)
-	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
-}
-
-// findIn returns the secrets in a path. A path that hangs must not keep the others' secrets from being learned. Those
-// that it gave earlier stay hidden.
-func findIn(path string, find func(string) []string) []string {
-	values, _ := stuck.Try(path, func() ([]string, error) { return find(path), nil })
-	return values
-}
-
-// publishedNames returns the names that a member shows to others. They are never secret, wherever else they occur.
-func publishedNames(c *config.Config, settings []nodeargs.Setting) []string {
-	names := slices.Concat([]string{c.Manager.ID, c.Cluster.Name, c.Node.ConfigMapKey}, c.Cluster.Producers, c.Hosts(),
-		c.Backup.RepositoryNames())
-	addresses := slices.Concat(c.Manager.Join, c.Node.Peers)
-	for _, s := range settings {
-		if s.Key == "p2p-peer-address" {
-			addresses = append(addresses, s.Value)
-		}
-	}
-	for _, address := range addresses {
-		host, _, _ := netaddr.Split(address)
-		names = append(names, host, address)
-	}
-	for _, address := range secrets.Tagged(c, "url") {
-		names = append(names, secrets.NamesInStore(address)...)
-	}
-	return names
-}
-
-// secretSettings returns the secrets in the settings tagged as secret.
-func secretSettings(c *config.Config) (values []string) {
-	for name, value := range c.Node.Env {
-		values = append(values, secrets.InVariable(name, value)...)
-	}
-	rest := *c
-	// handled separately, since their names matter
-	rest.Node.Args = nil
-	rest.Node.Env = nil
-	for _, address := range secrets.Tagged(rest, "url") {
-		values = append(values, secrets.Sift(address, secrets.InURL(address, false))...)
-	}
-	for _, value := range secrets.Tagged(rest, "all") {
-		values = append(values, secrets.InVariable("", value)...)
-	}
-	return values
+	return settings
 }
 
 func nodeConfigFile(c *config.Config) string { return filepath.Join(c.Node.ConfigDir, "config.ini") }

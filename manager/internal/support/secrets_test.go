@@ -3,7 +3,6 @@ package support
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"roundtable/config"
@@ -11,30 +10,41 @@ import (
 	"roundtable/test/files"
 )
 
-func TestNamesAreNotLearned(t *testing.T) {
+func TestOnlyCredentialsAreHiddenInOurOwnSentences(t *testing.T) {
 	home, c := t.TempDir(), config.Default()
-	c.Manager.ID, c.Manager.Join = "wax-producer-1", []string{"wax-producer-2:9060"}
-	c.Node.ConfigDir, c.Jobs.Dir, c.Notify.HeartbeatFile = home, t.TempDir(), filepath.Join(home, "heartbeat")
-	c.Backup.Repositories = map[string]config.Repository{"far": {URL: "s3://wax-mainnet-backups/x"}}
-	c.Cluster.OutsideAPIs = []string{"https://api.example.org", "https://api.example.com/mainnet"}
-	c.Node.Args = []string{"--http-alias", "wax-public-api", "--queue-host=wax-queue-server", "--queue-login=hunter79"}
-	c.Node.Env = map[string]string{
-		"A": "production", "B": "wax-producer-2", "C": "wax-mainnet-backups", "D": "my-horse",
-	}
-	files.Write(t, nodeConfigFile(c), "agent-name = \"Best Producer\"\n")
+	c.Node.ConfigDir, c.Notify.HeartbeatFile = home, filepath.Join(home, "heartbeat")
+	envFile := files.Write(t, filepath.Join(home, "far.env"),
+		"AWS_REGION=ap-southeast-2\nexport AWS_SECRET_ACCESS_KEY='battery staple'\n")
+	const store = "s3://wax-mainnet-backups/x?region=ap-southeast-2"
+	c.Backup.Repositories = map[string]config.Repository{"far": {URL: store, EnvFile: envFile}}
+	c.Cluster.OutsideAPIs = []string{"https://me:swordfish@api.example.org", "https://api.example.com/mainnet?key=my-horse"}
+	c.Node.Args = []string{"--queue-host=wax-queue-server"}
+	c.Node.Env = map[string]string{"A": "production"}
 	files.Write(t, c.Notify.HeartbeatFile, "https://monitor.example/Zq7marker/wax-producer-1")
+	t.Setenv("AWS_SESSION_TOKEN", "9aa3d95b3bc4")
 
 	var r redact.Redactor
-	r.Learn(secretsOf(c))
-	const names = "wax-producer-1 wax-producer-2 wax-producer-3:9876 wax-producer-4 wax-mainnet-backups production " +
-		`https://api.example.org mainnet wax-public-api wax-queue-server "Best Producer" indexer`
+	r.Learn(secretsOf(c).Own)
+	const names = "wax-producer-1 wax-mainnet-backups region=ap-southeast-2 production mainnet wax-queue-server"
 	if got := r.Redact(names); got != names {
 		t.Errorf("got %q, want %q", got, names)
 	}
-	for secret := range strings.FieldsSeq("hunter79 my-horse Zq7marker") {
+	for _, secret := range []string{"battery staple", "swordfish", "key=my-horse", "9aa3d95b3bc4"} {
 		if got := r.Redact(secret); got != redact.Hidden {
 			t.Errorf("got %q, want it hidden", got)
 		}
+	}
+}
+
+func TestSecretNodeSettings(t *testing.T) {
+	c := config.Default()
+	c.Manager.Home, c.Node.ConfigDir = t.TempDir(), t.TempDir()
+	c.Node.Args = []string{"--http-alias", "wax-public-api", "--queue-login=hunter79", "--queue-size=1000000"}
+	c.Node.Env = map[string]string{"ANY": "my-horse"}
+	files.Write(t, nodeConfigFile(c), "agent-name = \"Best Producer\"\npeer-private-key = \"swordfish\"\n")
+	got := slices.Sorted(slices.Values(secretsOf(c).NodeSettings))
+	if want := []string{"hunter79", "my-horse", "swordfish"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -43,36 +53,17 @@ func TestSecretsAreLearnedHoweverTheyWereSaved(t *testing.T) {
 	for form, saved := range files.AsSaved(address + "\n") {
 		home, c := t.TempDir(), config.Default()
 		c.Node.ConfigDir = home
-		c.Jobs.Dir = t.TempDir()
 		c.Notify.HeartbeatFile = files.Write(t, filepath.Join(home, "heartbeat"), saved)
 		template := files.AsSaved("queue-password = " + password + "\n")[form]
 		c.Node.ConfigTemplate = files.Write(t, filepath.Join(home, "nodeos.ini"), template)
 
 		var r redact.Redactor
-		r.Learn(secretsOf(c))
+		r.Learn(secretsOf(c).Own)
+		r.Learn(secretsOf(c).NodeSettings)
 		for _, secret := range []string{address, password} {
 			if got := r.Redact(secret); got != redact.Hidden {
 				t.Errorf("%s: got %q, want it hidden", form, got)
 			}
-		}
-	}
-}
-
-func TestSecretsInTheEnvironmentAreFoundByTheSameNamesAsInScripts(t *testing.T) {
-	c := config.Default()
-	c.Manager.Home = t.TempDir()
-	for name, v := range map[string]struct {
-		value  string
-		secret bool
-	}{
-		"WALLET_PASSPHRASE":      {"Correct-Horse-Battery", true},
-		"CHAT_WEBHOOK_URL":       {"https://chat.example/T0001/Xy7pQ2mN9vLk", true},
-		"REGISTRY_AUTH":          {"dXNlcjpodW50ZXIy99", true},
-		"ROUNDTABLE_READER_AUTH": {"False", false},
-	} {
-		t.Setenv(name, v.value)
-		if got := slices.Contains(secretsOf(c), v.value); got != v.secret {
-			t.Errorf("%s is a secret: got %t, want %t", name, got, v.secret)
 		}
 	}
 }

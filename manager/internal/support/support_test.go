@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
+	"roundtable/internal/lib/private"
 	"roundtable/logkey"
 	"roundtable/security"
 )
@@ -52,27 +53,32 @@ func TestNoPlantedSecretIsShown(t *testing.T) {
 	for i, file := range []*string{&c.TLS.Key, &c.TLS.CAKey, &c.Reader.Key} {
 		*file = write(fmt.Sprint("pem", i), "-----BEGIN PRIVATE KEY-----\n"+random()+"\n-----END PRIVATE KEY-----\n")
 	}
-	c.Notify.WebhookFile = write("webhook", "https://chat.example/bot"+random()+"/send?chat_id="+random())
-	c.Notify.HeartbeatFile = write("heartbeat", "https://monitor.example/heartbeat/"+random())
+	c.Notify.WebhookFile = write("webhook", plant("https://chat.example/botZq7marker/send?chat_id=-100123"))
+	c.Notify.HeartbeatFile = write("heartbeat", plant("https://monitor.example/heartbeat/Kp3marker"))
 	google := write("google.json", `{"private_key": "-----BEGIN PRIVATE KEY-----\n`+random()+`\n"}`)
 	c.Backup.Repositories = map[string]config.Repository{"far": {
-		URL: "azblob://container?sig=" + random(), EncryptionKeyFile: write("age", random()),
+		URL: "azblob://container?" + plant("sig=Xy7marker"), EncryptionKeyFile: write("age", random()),
 		EnvFile: write("env", "AWS_SECRET_ACCESS_KEY='"+plant("sh0rt!x")+"'\nGOOGLE_APPLICATION_CREDENTIALS="+google+"\n"),
 	}}
 	c.Reader.EnvFile = write("reader.env", `AZURE_STORAGE_CONNECTION_STRING="AccountName=a;AccountKey=`+random()+`"`)
 	t.Setenv("AWS_SESSION_TOKEN", random())
 	c.Signer.URL = "https://user:" + random() + "@signer.example"
 	c.Upgrade.Source = "https://" + random() + "@releases.example/{tag}"
-	c.Bootstrap.Snapshot = "https://snapshots.example/latest?token=" + random()
-	c.LastResort.APIs = []string{"https://api.example/" + random()}
-	c.Node.Env = map[string]string{"ANY": plant(`with "quotes"`)}
-	c.Node.Args = []string{"--peer-private-key", random(), "--new-option=" + random()}
-	c.Node.ConfigDir, c.Jobs.Dir = home, filepath.Join(home, "jobs.d")
-	write("config.ini", "max-clients = 25\nsignature-provider = "+random()+"\npeer-private-key = "+random()+"\n")
+	c.Bootstrap.Snapshot = "https://snapshots.example/latest?" + plant("token=Rt5marker")
+	c.LastResort.APIs = []string{"https://me:" + random() + "@api.example/"}
+	hidden := random()
+	c.Node.Env = map[string]string{"ANY": hidden}
+	c.Node.Args = []string{"--peer-private-key", hidden, "--new-option=" + hidden}
+	c.Node.ConfigDir = home
+	write("config.ini", "max-clients = 25\nsignature-provider = "+hidden+"\npeer-private-key = "+hidden+"\n")
 
 	l, log := newLog(c)
+	HideSecrets(l.settings)
 	for _, secret := range planted {
-		log.Warn("saw "+secret, logkey.Err, fmt.Errorf("with %s", secret))
+		if secret != hidden { // the node's pipeline masks that one
+			log.Warn("saw "+secret, logkey.Err, fmt.Errorf("with %s", secret))
+			private.NewOutput(secret).Log(log, slog.LevelInfo, "a hook printed")
+		}
 	}
 	token, _, _ := security.NewToken()
 	invite, _, _ := security.NewInvite()
@@ -103,6 +109,30 @@ func TestNoPlantedSecretIsShown(t *testing.T) {
 		if !strings.Contains(shown, harmless) {
 			t.Errorf("%q is not shown", harmless)
 		}
+	}
+}
+
+func TestPrivateOutputIsSavedButNotForwarded(t *testing.T) {
+	home := t.TempDir()
+	var journal strings.Builder
+	l := NewLog(config.Default)
+	log := slog.New(l.Handler(slog.NewTextHandler(&journal, nil)))
+	private.NewOutput("first\nsecond").Log(log, slog.LevelError, "a hook printed", "hook", "/bin/page")
+	if journal.Len() > 0 {
+		t.Errorf("the journal got %q, want nothing", journal.String())
+	}
+	saveNow(l, home)
+	if info, err := os.Stat(savedFile(home)); err != nil || info.Mode().Perm() != 0o600 {
+		t.Fatalf("got %v, %v, want a file of mode 0600", info, err)
+	}
+
+	l = NewLog(config.Default)
+	if _, err := l.Load(home); err != nil {
+		t.Fatal(err)
+	}
+	got := l.Page(Query{}).Lines
+	if len(got) != 1 || got[0].Output != "first\nsecond" || got[0].Fields != "hook=/bin/page" {
+		t.Errorf("got %+v, want one line with the output in a field of its own", got)
 	}
 }
 
