@@ -108,6 +108,9 @@ type Node struct {
 	ConfigTemplate string `toml:"config_template" change:"node"`
 	DataDir        string `toml:"data_dir" change:"manager"`   // nodeos data directory; default: node/data in the home
 	ConfigDir      string `toml:"config_dir" change:"manager"` // directory for the generated config.ini and logging.json; default: node/config in the home
+	// former folders whose data the node is to do without after a change of data_dir, blocks-dir or the like; nothing in
+	// them is deleted; remove the entry once the node has started
+	GiveUpDirs []string `toml:"give_up_dirs" change:"manager"`
 	// host:port of nodeos' API; it has no authentication, so only loopback is allowed
 	HTTP string `toml:"http" change:"manager"`
 	// host:port that nodeos listens on for p2p, optionally with nodeos' suffixes `:blk` and `:RATE`

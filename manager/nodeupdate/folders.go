@@ -15,7 +15,8 @@ import (
 )
 
 // To nodeos, and to the manager's repairs, a new and empty folder looks as if its data had been deleted. So the folders
-// of each start are recorded, and no node is started in a way that leaves data behind in one of them.
+// of each start are recorded, and no node is started in a way that leaves data behind in one of them, unless
+// node.give_up_dirs names that folder.
 
 // storesOf returns the folders of data of a node with this configuration and version.
 func (u *Updater) storesOf(c configuration, v version) nodedirs.Stores {
@@ -71,19 +72,12 @@ func (u *Updater) recordEarlierStart(previous configuration) error {
 func (u *Updater) checkFolders(c configuration, v version) error {
 	last := u.lastStores()
 	next := u.storesOf(c, v)
-	moves := last.MovesTo(next)
+	moves := slices.DeleteFunc(withDataDirAsOne(last, next, last.MovesTo(next)), u.isGivenUp)
 	if len(moves) == 0 {
 		return u.checkLost(last, next)
 	}
 	first := moves[0]
-	oldData := last["data-dir"]
-	newData := next["data-dir"]
-	if nodedirs.Within(first.From, oldData) && !fsutil.SamePath(oldData, newData) {
-		first = nodedirs.Move{Option: "node.data_dir", What: first.What, From: oldData, To: newData}
-		moves = moves[:1]
-	}
-	advice := "stop the service, move the files there, and start it again; " +
-		"to do without them, delete them and create the new folder"
+	advice := "stop the service, move the files there, and start it again; " + giveUpAdvice(first)
 	for _, other := range moves[1:] {
 		advice += "; likewise for " + other.Option
 	}
@@ -92,6 +86,32 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 		Text: fmt.Sprintf("the node would leave its %s in %s, and use %s instead", first.What, first.From, first.To),
 		Hint: advice,
 	}
+}
+
+// withDataDirAsOne replaces the moves that follow from a change of node.data_dir by one move of that folder.
+func withDataDirAsOne(last, next nodedirs.Stores, moves []nodedirs.Move) []nodedirs.Move {
+	oldData := last["data-dir"]
+	newData := next["data-dir"]
+	isInside := func(m nodedirs.Move) bool { return nodedirs.Within(m.From, oldData) }
+	i := slices.IndexFunc(moves, isInside)
+	if i < 0 || fsutil.SamePath(oldData, newData) {
+		return moves
+	}
+	whole := nodedirs.Move{Option: "node.data_dir", What: moves[i].What, From: oldData, To: newData}
+	return slices.Insert(slices.DeleteFunc(moves, isInside), i, whole)
+}
+
+// isGivenUp reports whether the operator has named the folder whose data a move would lose. Nothing else counts: an
+// empty new folder may be a typo, or a disk that is not mounted.
+func (u *Updater) isGivenUp(m nodedirs.Move) bool {
+	c := u.Config()
+	return slices.ContainsFunc(c.Node.GiveUpDirs, func(dir string) bool {
+		return fsutil.SamePath(nodedirs.Under(c.Manager.Home, dir), m.From)
+	})
+}
+
+func giveUpAdvice(m nodedirs.Move) string {
+	return fmt.Sprintf("to do without that data, add %q to node.give_up_dirs in config.toml", m.From)
 }
 
 // movedAhead lists the data that has already been moved to the folders of next, so that a node with the adopted
@@ -139,7 +159,6 @@ func (u *Updater) checkAdoptedFolders(v version) error {
 	if err := u.checkFolders(u.adopted, v); err != nil {
 		return err
 	}
-	u.acceptEmptyFolders(u.storesOf(u.adopted, v))
 	if u.written == nil {
 		return nil
 	}

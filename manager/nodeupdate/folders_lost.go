@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -16,7 +15,7 @@ import (
 
 // checkLost refuses a change of folders after which data that the node had is nowhere to be found.
 func (u *Updater) checkLost(last, next nodedirs.Stores) error {
-	lost := last.LostTo(next, u.configs.Filled)
+	lost := slices.DeleteFunc(last.LostTo(next, u.configs.Filled), u.isGivenUp)
 	if len(lost) == 0 {
 		return nil
 	}
@@ -27,7 +26,7 @@ func (u *Updater) checkLost(last, next nodedirs.Stores) error {
 	return &node.ConfigError{
 		Key:  first.Option,
 		Text: fmt.Sprintf("cannot find the node's %s in %s, or in the previous folder %s", first.What, first.To, first.From),
-		Hint: "correct the path; to do without that data, create the new folder and leave it empty",
+		Hint: "correct the path, or mount its disk; " + giveUpAdvice(first),
 	}
 }
 
@@ -44,19 +43,6 @@ func (u *Updater) checkFoldersAtOpen() error {
 		return nil
 	}
 	return u.checkLost(u.storesOf(u.adopted, v), u.storesOf(edit, v))
-}
-
-// acceptEmptyFolders forgets the data that the node is to do without, since the folders that show this decision do not
-// stay empty. The caller holds u.mu, unless nothing is running yet.
-func (u *Updater) acceptEmptyFolders(next nodedirs.Stores) {
-	last := u.lastStores()
-	if maps.Equal(last, next) {
-		return
-	}
-	found := next.WithData()
-	u.recordFilled(slices.DeleteFunc(slices.Clone(u.configs.Filled), func(option string) bool {
-		return !slices.Contains(found, option) && !fsutil.SamePath(last[option], next[option])
-	}))
 }
 
 // noteFilled records the folders that the running node has filled since its start.

@@ -1,6 +1,7 @@
 package nodeupdate
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,7 +35,8 @@ func TestAMistypedFolderStartsNoNode(t *testing.T) {
 			record(r, u)
 			disk := t.TempDir()
 			r.move(r.blocks(), disk+"/good")
-			for _, wrong := range []string{disk + "/god", disk} {
+			r.mkdir(disk + "/empty")
+			for _, wrong := range []string{disk + "/god", disk, disk + "/empty"} {
 				r.Template(keepsEverything + "blocks-dir = " + wrong + "\n")
 				r.wantLost("blocks-dir")
 			}
@@ -51,6 +53,9 @@ func TestAMistypedDataFolderStartsNoNode(t *testing.T) {
 	r.move(r.Cfg.Node.DataDir, disk+"/good")
 	r.Cfg.Node.DataDir = disk + "/god"
 	r.wantLost("node.data_dir")
+	r.mkdir(disk + "/god")
+	r.Cfg.Node.GiveUpDirs = []string{disk + "/another"}
+	r.wantLost("node.data_dir")
 	r.Cfg.Node.DataDir = disk + "/good"
 	r.move(disk+"/good/state", disk+"/unwanted") // the other files show that the path is right
 	wantBlocksIn(t, r.prepare(), disk+"/good/blocks")
@@ -60,11 +65,12 @@ func TestDataMayBeGivenUp(t *testing.T) {
 	for name, act := range map[string]func(r *rig, folder string){
 		"with the same settings": func(*rig, string) {},
 		"for an empty blocks-dir": func(r *rig, folder string) {
-			r.mkdir(folder)
+			r.Cfg.Node.GiveUpDirs = []string{r.blocks()}
 			r.Template(keepsEverything + "blocks-dir = " + folder + "\n")
 		},
 		"for an empty node.data_dir": func(r *rig, folder string) {
 			r.mkdir(folder)
+			r.Cfg.Node.GiveUpDirs = []string{r.Cfg.Node.DataDir}
 			r.Cfg.Node.DataDir = folder
 		},
 	} {
@@ -80,5 +86,26 @@ func TestDataMayBeGivenUp(t *testing.T) {
 				t.Errorf("got %v and the problem %q, want a start", err, u.problem)
 			}
 		})
+	}
+}
+
+func TestDataIsLeftBehindOnlyInAFolderThatIsNamed(t *testing.T) {
+	r, u := newRigWithData(t)
+	u.noteFilled()
+	old := r.Cfg.Node.DataDir
+	blocks := filepath.Join(r.blocks(), "blocks.log")
+	r.Cfg.Node.DataDir = t.TempDir()
+	want := fmt.Sprintf("add %q to node.give_up_dirs", old)
+	if _, err := r.openHome(); err == nil || !strings.Contains(reason(err), want) {
+		t.Fatalf("got %v, want a refusal that says %q", err, want)
+	}
+
+	r.Cfg.Node.GiveUpDirs = []string{old}
+	u = noderig.Must[*Updater](t)(r.openHome())
+	if _, err := u.Program(t.Context()); err != nil {
+		t.Errorf("got %v, want a start", err)
+	}
+	if _, err := os.Stat(blocks); err != nil {
+		t.Errorf("got %v, want the old block log in its place", err)
 	}
 }

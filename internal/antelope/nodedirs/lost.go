@@ -1,8 +1,6 @@
 package nodedirs
 
 import (
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -31,9 +29,8 @@ func (s Stores) hasData(kind storeKind) bool {
 }
 
 // LostTo lists the folders that change from s to next while their data is in neither place, as after a move and a
-// mistyped path. filled are the options whose folders in s once had data. A new folder that exists and is empty counts
-// as a decision to do without the data. Folders that only follow their base, such as "data-dir", are judged together,
-// and listed under its option.
+// mistyped path. filled are the options whose folders in s once had data. Folders that only follow their base, such as
+// "data-dir", are judged together, and listed under its option.
 func (s Stores) LostTo(next Stores, filled []string) []Move {
 	var lost []Move
 	var found []string
@@ -50,7 +47,7 @@ func (s Stores) LostTo(next Stores, filled []string) []Move {
 			lost = append(lost, Move{Option: option, What: kind.what, From: s[option], To: next[option]})
 		}
 	}
-	return slices.DeleteFunc(lost, func(m Move) bool { return slices.Contains(found, m.Option) || isEmptyFolder(m.To) })
+	return slices.DeleteFunc(lost, func(m Move) bool { return slices.Contains(found, m.Option) })
 }
 
 // changedOption returns the option whose change moves a folder: that of a base which it follows, or else its own.
@@ -62,11 +59,4 @@ func (s Stores) changedOption(next Stores, option string) string {
 		}
 	}
 	return option
-}
-
-// isEmptyFolder reports whether a folder is seen to be empty. On error it returns false, so its data still counts as
-// lost.
-func isEmptyFolder(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" })
 }
