@@ -12,8 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/proc"
 	"roundtable/node"
@@ -71,7 +69,7 @@ func (m *move) compareOldProgram(ctx context.Context) (doubt *Problem, err error
 		return &Problem{"whether " + r.Program + " can read the state, because this member's node is not running",
 			repairNodeHint}, nil
 	}
-	current := node.Program{Path: m.System.executable(*own), Args: withoutManagedOptions(own.Args), Env: own.Env}
+	current := node.Program{Path: m.System.executable(*own), Args: own.Args, Env: own.Env}
 	old := node.Program{Path: r.Program, Env: current.Env}
 	if r.Owner.Container == "" && fsutil.SameFile(old.Path, current.Path) {
 		return nil, nil
@@ -175,14 +173,10 @@ func cannotRun(err error) bool {
 
 // canReadState tests, on an empty chain, whether one nodeos can load the state written by another.
 func canReadState(ctx context.Context, home string, reader, writer node.Program) (bool, error) {
-	dir, err := trialdir.Make(trialdir.Places(home)...)
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // holds only the test chain
+	writer.Home = home
 	ctx, cancel := context.WithTimeout(ctx, stateTrialTimeout)
 	defer cancel()
-	return node.ReadsState(ctx, node.TrialConfig{Program: writer, Dir: dir}, reader)
+	return node.ReadsState(ctx, node.TrialConfig{Program: writer}, reader)
 }
 
 // executable returns a path to a node's running binary, even if a package has since replaced it.
@@ -192,11 +186,4 @@ func (s *System) executable(n running.Node) string {
 		return n.Program
 	}
 	return exe
-}
-
-// withoutManagedOptions strips the manager's own options and the chain-specific ones from a running node's arguments.
-func withoutManagedOptions(args []string) []string {
-	return nodeargs.Parse(isolatedArgs(nodeargs.Parse(args))).Without(func(o nodeargs.Option) bool {
-		return o.MayBe("config-dir", "data-dir", "pause-on-startup", "enable-stale-production", "genesis-json")
-	}).Args()
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/userpath"
 	"roundtable/node"
@@ -37,7 +38,7 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 
 // checkGate tests nodeos against a signing gate, running as the node's user.
 func (p *Plan) checkGate(ctx context.Context) error {
-	tempHome, err := p.makeTrialDir() // stands in for the home, which does not exist yet
+	tempHome, err := trialdir.Make(p.trialPlaces()...) // stands in for the home, which does not exist yet
 	if err != nil {
 		return err
 	}

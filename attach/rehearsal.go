@@ -1,23 +1,19 @@
 package attach
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 )
@@ -35,26 +31,28 @@ func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	if err != nil {
 		return err
 	}
-	dir, err := p.makeTrialDir()
-	if err != nil {
-		return fmt.Errorf("attach: trial run of nodeos: %w", err)
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
-	address, err := p.prepareTrial(ctx, dir)
-	if err != nil {
-		return fmt.Errorf("attach: trial run of nodeos: %w", err)
-	}
-	command := p.newTrialCommand(ctx, s, dir, sandbox)
 	where := "as user " + userName(p.Node.UID)
 	if sandbox != nil {
 		where += " in the sandbox of " + p.record.unit()
 	}
-	if output, err := command.runUntilAPIAnswers(ctx, address); err != nil {
+	err = runUntilAPIAnswers(ctx, node.Temporary{
+		Program: node.Program{Path: p.Program, Args: p.Settings.Args}, Places: p.trialPlaces(), Configure: p.trialSetup,
+		Wrap: func(dir string, command []string) (node.Wrapper, error) {
+			if err := p.prepareTrial(dir, command); err != nil {
+				return node.Wrapper{}, err
+			}
+			return p.trialWrapper(ctx, s, dir, sandbox), nil
+		},
+	})
+	if failure, failed := errors.AsType[*startFailure](err); failed {
 		return &Problem{
 			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v%s):\n%s",
-				where, err, trialdir.Note(dir), failureLines(output)),
+				where, failure, failure.note, failureLines(failure.output)),
 			"fix the cause in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
+	}
+	if err != nil {
+		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
 	if !p.NoProducer {
 		where += ", and works with the signing gate"
@@ -112,8 +110,9 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	return all
 }
 
-// makeTrialDir creates the trial run's folder next to the home, because /tmp may be hidden from the service.
-func (p *Plan) makeTrialDir() (string, error) {
+// trialPlaces returns the places for a trial run's folder. The first is next to the home, because /tmp may be hidden
+// from the service.
+func (p *Plan) trialPlaces() []string {
 	parent := filepath.Dir(p.unit.home)
 	if parent == instance.HomesDir { // the unit hides that folder too
 		parent = filepath.Dir(parent)
@@ -122,40 +121,40 @@ func (p *Plan) makeTrialDir() (string, error) {
 	if p.service != nil { // the unit hides all the usual temporary folders
 		fallbacks = []string{"/opt"}
 	}
-	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, fallbacks...)...)
+	return append([]string{fsutil.NearestExisting(parent)}, fallbacks...)
 }
 
-// prepareTrial writes the configuration and the start script, and returns the API address.
-func (p *Plan) prepareTrial(ctx context.Context, dir string) (address string, err error) {
-	config, address, err := p.trialConfig(ctx)
-	if err != nil {
-		return "", err
-	}
-	files := map[string][]byte{"config/config.ini": config, "start": []byte(p.trialScript(dir))}
+// trialSetup implements node.Temporary.Configure.
+func (p *Plan) trialSetup(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+	config, address, err := p.trialConfig(freeAddress)
+	files := map[string][]byte{"config.ini": config}
 	for name, text := range p.features {
-		files[filepath.Join("config", featuresDir, name)] = text
+		files[filepath.Join(featuresDir, name)] = text
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "config", featuresDir), 0o700); err != nil {
-		return "", err
-	}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			return "", err
-		}
+	return node.TemporarySetup{Files: files, API: address}, err
+}
+
+// trialScriptName is the script in a trial run's folder that starts nodeos.
+const trialScriptName = "start"
+
+// prepareTrial writes the start script, and gives the trial run's folder to the node's user.
+func (p *Plan) prepareTrial(dir string, command []string) error {
+	if err := os.WriteFile(filepath.Join(dir, trialScriptName), []byte(p.trialScript(dir, command)), 0o600); err != nil {
+		return err
 	}
 	if os.Geteuid() != 0 {
-		return address, nil
+		return nil
 	}
 	var paths []string
-	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { paths = append(paths, path); return err })
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { paths = append(paths, path); return err })
 	for _, path := range slices.Backward(paths) { // chown the folder last, so the user cannot swap files
 		err = errors.Join(err, os.Lchown(path, p.Node.UID, p.Node.GID))
 	}
-	return address, err
+	return err
 }
 
 // trialScript returns a script that tests access to the live files and then executes nodeos.
-func (p *Plan) trialScript(dir string) string {
+func (p *Plan) trialScript(dir string, command []string) string {
 	var b strings.Builder
 	test := func(flag, verb string, paths []string) {
 		for _, path := range paths {
@@ -170,46 +169,36 @@ func (p *Plan) trialScript(dir string) string {
 	for name, value := range p.Env {
 		fmt.Fprintf(&b, "export %s\n", shellQuoted(name+"="+value))
 	}
+	// The unit's EnvironmentFile may have the manager's token.
+	b.WriteString(`for name in $(env | sed -n 's/^\(ROUNDTABLE_[A-Za-z0-9_]*\)=.*/\1/p'); do unset "$name"; done` + "\n")
 	fmt.Fprintf(&b, "cd %s && exec", shellQuoted(dir))
-	command := []string{p.Program, "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data")}
-	external := func(o nodeargs.Option) bool { return namesExternalResource(o.Name) }
-	command = append(command, nodeargs.Parse(p.Settings.Args).Without(external).Args()...)
 	for _, arg := range command {
 		b.WriteString(" " + shellQuoted(arg))
 	}
 	return b.String() + "\n"
 }
 
-type trialCommand struct {
-	cmd     *exec.Cmd
-	options child.Options
-	stop    func(*child.Process) // kills everything that cmd started
-}
-
-// directTrial returns a trialCommand that runs nodeos as a child that dies with this process.
-func directTrial(cmd *exec.Cmd) trialCommand {
-	return trialCommand{cmd, child.Options{DeathSignal: syscall.SIGKILL}, (*child.Process).Kill}
-}
-
-func (p *Plan) newTrialCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
-	ctx = context.WithoutCancel(ctx) // trialCommand.stop terminates it
-	script := filepath.Join(dir, "start")
+// trialWrapper returns the command that runs the start script as the node's user, and in the sandbox if there is one.
+func (p *Plan) trialWrapper(ctx context.Context, s *System, dir string, sandbox []directive) node.Wrapper {
+	script := filepath.Join(dir, trialScriptName)
 	if sandbox == nil {
-		command := directTrial(exec.CommandContext(ctx, "/bin/sh", script))
-		command.options.User = credential(p.Node.UID, p.Node.GID, p.unit.groups)
-		return command
+		return node.Wrapper{Command: []string{"/bin/sh", script}, User: credential(p.Node.UID, p.Node.GID, p.unit.groups)}
 	}
 	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
-	args := append(transientUnit(append(sandbox,
-		directive{"ReadWritePaths", quoted(dir)}, directive{"KillSignal", "SIGKILL"},
-		directive{"RuntimeMaxSec", fmt.Sprint(trialTimeout.Seconds())}, // in case this process dies
-	)), "--unit="+unit)
-	cmd := exec.CommandContext(ctx, "systemd-run", append(args, "/bin/sh", strings.ReplaceAll(script, "$", "$$"))...)
-	return trialCommand{cmd: cmd, stop: func(c *child.Process) {
-		if _, err := s.Run(ctx, "systemctl", "stop", unit); err != nil {
-			c.Kill()
-		}
-	}}
+	options := transientUnit(slices.Concat(sandbox, []directive{
+		{"ReadWritePaths", quoted(dir)}, {"KillSignal", "SIGKILL"},
+		{"RuntimeMaxSec", fmt.Sprint(trialTimeout.Seconds())}, // in case this process dies
+		// A unit inherits nothing from systemd-run.
+		{"Nice", strconv.Itoa(node.UrgentNiceness)}, {"OOMScoreAdjust", "1000"},
+	}))
+	command := []string{"--unit=" + unit, "/bin/sh", strings.ReplaceAll(script, "$", "$$")}
+	return node.Wrapper{
+		Command: slices.Concat([]string{"systemd-run"}, options, command),
+		Stop: func() error {
+			_, err := s.Run(context.WithoutCancel(ctx), "systemctl", "stop", unit)
+			return err
+		},
+	}
 }
 
 // transientUnit returns the systemd-run options that run a command in a sandbox and wait for it.
@@ -219,41 +208,6 @@ func transientUnit(sandbox []directive) []string {
 		args = append(args, "--property="+d.key+"="+d.value)
 	}
 	return args
-}
-
-// runUntilAPIAnswers runs nodeos until its main thread answers an API call, and then stops it.
-func (t trialCommand) runUntilAPIAnswers(ctx context.Context, address string) (output string, err error) {
-	client, err := Endpoint{Address: address}.dial()
-	if err != nil {
-		return "", err
-	}
-	defer client.Close()
-	var out strings.Builder
-	t.cmd.Stdout = &out
-	t.cmd.Stderr = &out
-	t.cmd.WaitDelay = time.Second
-	c, err := child.Start(t.cmd, t.options)
-	if err != nil {
-		return "", err
-	}
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-c.Done():
-			return out.String(), cmp.Or(c.Wait(), errors.New("it exited"))
-		case <-ctx.Done():
-			t.stop(c)
-			<-c.Done()
-			return out.String(), fmt.Errorf("its API did not answer: %w", ctx.Err())
-		case <-tick.C:
-			if _, err := client.Paused(ctx); err == nil {
-				t.stop(c)
-				<-c.Done()
-				return "", nil
-			}
-		}
-	}
 }
 
 // failureLines returns the lines of nodeos' output that explain its failure, with keys masked.

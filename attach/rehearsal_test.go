@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"roundtable/internal/feature/instance"
 	"roundtable/node"
 	"roundtable/test/binaries"
+	"roundtable/test/loopback"
 )
 
 // liveINI uses every kind of option that leads to the live node's files, ports and peers.
@@ -33,10 +35,21 @@ chain-state-db-size-mb = 1000000
 
 func TestRehearsalTouchesNothingLive(t *testing.T) {
 	m := newMachine(t, liveINI+"future-dir = DIR/live/future\nfuture-endpoint = 127.0.0.1:PORT\n")
-	config, _, err := m.plan().trialConfig(t.Context())
+	config, _, err := m.plan().trialConfig(func() string { return loopback.Address(t) })
 	must(t, err)
 	m.contains(string(config)+"\n", "!live", "!:PORT\n", "!:PORT:", "!.invalid", "!SECRET", "!1000000",
-		"pause-on-startup = true", "state-history-endpoint = 127.0.0.1:", "blocks-log-stride = 1000", "future-dir", ":blk")
+		"pause-on-startup = true", "state-history-endpoint = 127.", "blocks-log-stride = 1000", "future-dir", ":blk")
+}
+
+func TestARehearsalGetsNoToken(t *testing.T) {
+	t.Setenv("ROUNDTABLE_TOKEN", "hush")
+	m := newMachine(t, producerINI)
+	nodeos := m.write("bin/failing", "#!/bin/sh\necho \"error token=[$ROUNDTABLE_TOKEN]\"; exit 1\n")
+	m.contains(fmt.Sprint(Rehearsal{Program: node.Program{Path: nodeos}}.Run(t.Context())), "!hush", "exit code 1")
+
+	// In a sandbox, the environment is the unit's.
+	out, _ := exec.CommandContext(t.Context(), "sh", "-c", m.plan().trialScript(m.dir, []string{nodeos})).Output()
+	m.contains(string(out), "token=[]")
 }
 
 func TestSandboxOfTheRehearsal(t *testing.T) {

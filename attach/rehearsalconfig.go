@@ -1,8 +1,6 @@
 package attach
 
 import (
-	"context"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,28 +11,28 @@ import (
 )
 
 // trialConfig returns the config.ini and the API address for a trial run of nodeos.
-func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, err error) {
+func (p *Plan) trialConfig(freeAddress func() string) (config []byte, address string, err error) {
 	producers := p.Producers
 	if len(producers) == 0 && !p.NoProducer { // a placeholder; the cluster being joined defines the producers
 		producers = []string{"eosio"}
 	}
 	r := Rehearsal{Template: p.Settings.Template, DataDir: p.Node.DataDir, Producers: producers}
-	return r.config(ctx, p.keys, p.Node.Has("state_history_plugin"))
+	return r.config(freeAddress, p.keys, p.Node.Has("state_history_plugin"))
 }
 
 // config returns the config.ini that the manager would generate, with every folder, port and peer replaced, and the
 // trial's API address.
-func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool) (config []byte, address string, err error) {
-	ports := &portPool{}
-	defer ports.release()
-	address = ports.take(ctx)
+func (r Rehearsal) config(
+	freeAddress func() string, keys []string, stateHistory bool,
+) (config []byte, address string, err error) {
+	address = freeAddress()
 	template, err := node.ParseINI(r.Template)
 	if err != nil {
 		return nil, "", err
 	}
 	var kept []node.Setting
 	for _, s := range template {
-		if s, keep := r.isolate(s, address, func() string { return ports.take(ctx) }); keep {
+		if s, keep := r.isolate(s, address, freeAddress); keep {
 			kept = append(kept, s)
 		}
 	}
@@ -47,32 +45,22 @@ func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool)
 		}
 	}
 	if stateHistory { // override the plugin's default port
-		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: ports.take(ctx)})
+		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: freeAddress()})
 	}
 	text, err := nodeargs.FormatINI(kept)
 	if err != nil {
 		return nil, "", err
 	}
 	built, err := node.Build(node.Settings{
-		Template: string(text), HTTP: address, P2P: ports.take(ctx), Extra: extra, AgentName: "trial",
+		Template: string(text), HTTP: address, P2P: freeAddress(), Extra: extra, AgentName: "trial",
 		Producers: r.Producers, Keys: keys, Socket: "/nonexistent/gate.sock", // it stays paused
 	})
-	if ports.err != nil {
-		return nil, "", ports.err
-	}
 	return built.Text, address, err
 }
 
 func isNumber(text string) bool {
 	_, err := strconv.ParseUint(text, 10, 64)
 	return err == nil
-}
-
-// namesExternalResource reports whether an option names a folder, socket, port or peer. It matches on the name's
-// suffix, so that it also covers other nodeos builds.
-func namesExternalResource(key string) bool {
-	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
-	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
 }
 
 // isolate changes a setting so that the trial shares nothing with the live node and contacts no peer. Options are kept
@@ -96,35 +84,11 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 		return s, true
 	}
 	switch {
-	case !namesExternalResource(s.Key) || s.Value == "" || s.Value == `""`:
+	case !node.NamesResource(s.Key) || s.Value == "" || s.Value == `""`:
 	case strings.HasSuffix(s.Key, "-dir"), strings.HasSuffix(s.Key, "-path"):
 		s.Value = "trial-" + s.Key // relative, because nodeos does not create an absolute snapshots-dir
 	default:
 		s.Value = port()
 	}
 	return s, true
-}
-
-// portPool allocates loopback addresses. They stay reserved until release, to avoid duplicates.
-type portPool struct {
-	held []net.Listener
-	err  error // the first error
-}
-
-func (s *portPool) take(ctx context.Context) string {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		if s.err == nil {
-			s.err = err
-		}
-		return "127.0.0.1:0"
-	}
-	s.held = append(s.held, l)
-	return l.Addr().String()
-}
-
-func (s *portPool) release() {
-	for _, l := range s.held {
-		_ = l.Close()
-	}
 }

@@ -2,12 +2,11 @@ package attach
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/trialdir"
@@ -41,37 +40,31 @@ func (r Rehearsal) Run(ctx context.Context) error {
 		return err
 	}
 	r.Template = string(template)
-	config, address, err := r.config(ctx, []string{developmentKey}, stateHistory)
-	if err != nil {
+	t := node.Temporary{Program: r.Program}
+	t.Program.Args = args.Without(func(o nodeargs.Option) bool {
+		return locksMemory(node.Setting{Key: o.Name, Value: o.Value()})
+	}).Args()
+	t.Configure = func(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+		config, address, err := r.config(freeAddress, []string{developmentKey}, stateHistory)
+		return node.TemporarySetup{Files: map[string][]byte{"config.ini": config}, API: address}, err
+	}
+	err = runUntilAPIAnswers(ctx, t)
+	failure, failed := errors.AsType[*startFailure](err)
+	if !failed || ctx.Err() != nil {
 		return err
 	}
-	dir, err := trialdir.Make(trialdir.Places(r.Program.Home)...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
-	if err := os.WriteFile(filepath.Join(dir, "config.ini"), config, 0o600); err != nil {
-		return err
-	}
-	command := append([]string{"--config-dir", dir, "--data-dir", filepath.Join(dir, "data")}, isolatedArgs(args)...)
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), r.Program.Path, command...)
-	cmd.Env = r.Program.Env
-	output, err := directTrial(cmd).runUntilAPIAnswers(ctx, address)
-	if err == nil || ctx.Err() != nil {
-		return err
-	}
+	reason := strings.Join(strings.Fields(failureLines(failure.output)), " ")
 	problem := &Problem{
-		fmt.Sprintf("nodeos does not start with it (%v): %s", err, strings.Join(strings.Fields(failureLines(output)), " ")) +
-			trialdir.Note(dir),
+		fmt.Sprintf("nodeos does not start with it (%v): %s%s", failure, reason, failure.note),
 		"correct node.config_template or node.args",
 	}
-	masked := strings.Split(output, "\n")
+	masked := strings.Split(failure.output, "\n")
 	for i, line := range masked {
 		masked[i] = node.Mask(line) // line by line, because Mask may hide everything after a secret
 	}
 	// The trial uses its own folders and ports, so errors about them do not apply to the live node.
 	why := nodeargs.FindRejection(strings.Join(masked, "\n"))
-	if why == nil || (!why.Unknown && namesExternalResource(why.Option)) {
+	if why == nil || (!why.Unknown && node.NamesResource(why.Option)) {
 		return problem
 	}
 	return rejectedError{problem, why}
@@ -89,15 +82,49 @@ func (e rejectedError) Unwrap() []error { return []error{e.problem, e.why} }
 // locksMemory reports whether a setting needs the service's resource limits, which the caller's shell does not have.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
-// isolatedArgs omits arguments that refer to resources outside the trial, or would allocate the full state size.
-func isolatedArgs(args nodeargs.Line) []string {
-	risky := []string{
-		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
-		"state-history-dir", "state-history-retained-dir", "state-history-archive-dir", "trace-dir", "p2p-peer-address",
-		"p2p-auto-bp-peer", "checkpoint", "trace-rpc-abi", "chain-state-db-size-mb", "chain-state-db-guard-size-mb",
+// startFailure says why the API of a trial run has not answered.
+type startFailure struct {
+	error
+	output string // nodeos' log, not masked
+	note   string // from trialdir.Note
+}
+
+func (f *startFailure) Unwrap() error { return f.error }
+
+// runUntilAPIAnswers runs nodeos with the live node's plugins until its main thread answers an API call, and then stops
+// it. An error that is not a *startFailure means that nodeos was not tried.
+func runUntilAPIAnswers(ctx context.Context, t node.Temporary) error {
+	t.KeepsServices = true
+	t.Urgent = true
+	n, err := t.Start(ctx, func(n *node.TemporaryNode) error { return awaitAPI(ctx, n) })
+	if errors.Is(err, node.ErrNotStarted) {
+		return &startFailure{error: err}
 	}
-	return args.Without(func(o nodeargs.Option) bool {
-		return o.IsShort() || o.MayBe(risky...) || namesExternalResource(o.Name) ||
-			locksMemory(node.Setting{Key: o.Name, Value: o.Value()})
-	}).Args()
+	if err != nil {
+		return err
+	}
+	n.Close()
+	return nil
+}
+
+func awaitAPI(ctx context.Context, n *node.TemporaryNode) error {
+	client, err := n.Dial()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-n.Done():
+			return &startFailure{errors.New(n.ExitText()), n.Output(), trialdir.Note(n.Dir)}
+		case <-ctx.Done():
+			return &startFailure{fmt.Errorf("its API did not answer: %w", ctx.Err()), n.Output(), trialdir.Note(n.Dir)}
+		case <-tick.C:
+			if _, err := client.Paused(ctx); err == nil {
+				return nil
+			}
+		}
+	}
 }

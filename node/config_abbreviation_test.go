@@ -84,7 +84,7 @@ func TestEveryOptionThatIsReadMayBeAbbreviated(t *testing.T) {
 }
 
 func TestATrialDropsAllValuesOfAnOption(t *testing.T) {
-	got := trialArgs([]string{"--peer-key", "a", "b", "--max-clients", "-1", "--http-max-in-flight-requests", "-1"})
+	got := temporaryArgs([]string{"--peer-key", "a", "b", "--max-clients", "-1", "--http-max-in-flight-requests", "-1"}, false)
 	if want := []string{"--max-clients", "-1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

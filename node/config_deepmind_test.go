@@ -111,7 +111,7 @@ func TestTiersUp(t *testing.T) {
 }
 
 func TestATrialPrintsNoDeepMind(t *testing.T) {
-	got := trialArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"})
+	got := temporaryArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"}, false)
 	if !slices.Equal(got, []string{"--wasm-runtime=eos-vm"}) {
 		t.Errorf("%q", got)
 	}

@@ -74,7 +74,7 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	switch err = c.run(checkCtx); {
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
-	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
+	case ctx.Err() == nil && c.hasSigned():
 		return append(c.warnings, "it produces blocks, but the other checks were inconclusive: "+err.Error()), nil
 	case ctx.Err() == nil && versionErr != nil:
 		return nil, cannotRunError{fmt.Errorf("%s does not run: %w", p.Path, err)}
@@ -90,26 +90,39 @@ type programCheck struct {
 }
 
 func (c *programCheck) run(ctx context.Context) (err error) {
-	producerAddr, err1 := freePort(ctx)
-	standbyAddr, err2 := freePort(ctx)
 	c.genesis = time.Now().UTC().Truncate(time.Second)
 	c.key, err = k1.Generate(rand.Reader)
-	if err := cmp.Or(err, err1, err2); err != nil {
+	if err != nil {
 		return err
 	}
-	if c.producer, err = c.start(ctx, producerAddr, standbyAddr, false); err != nil {
-		return err
-	}
+	c.producer = new(checkNode)
 	defer c.producer.close()
 	// Wait for the producer first, since a wrapper may allow only one nodeos at a time.
-	if err := c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 }); err != nil {
+	err = c.start(ctx, c.producer, nil, func() error {
+		return c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 })
+	})
+	if err != nil {
 		return err
 	}
-	if c.standby, err = c.start(ctx, standbyAddr, producerAddr, true); err != nil {
-		return err
-	}
+	// A wrapper around the nodeos simulator may set its own schedule. Then only "Starting block" lines can be checked.
+	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
+	c.standby = new(checkNode)
 	defer c.standby.close()
-	return c.exercise(ctx)
+	err = c.start(ctx, c.standby, c.producer, func() error {
+		if !produces {
+			return nil
+		}
+		return c.await(ctx, c.standbyIsDone)
+	})
+	if err != nil {
+		return err
+	}
+	return c.exercise(ctx, produces)
+}
+
+// hasSigned reports whether the producer has signed a block.
+func (c *programCheck) hasSigned() bool {
+	return c.producer != nil && c.producer.gate != nil && c.producer.gate.Brief().Signatures > 0
 }
 
 func (c *programCheck) warn(format string, args ...any) {
@@ -142,14 +155,9 @@ func (c *programCheck) unsupportedError(ctx context.Context) error {
 		ErrGateUnsupported, c.program.Path, cmp.Or(c.producer.gate.LogProblem(), problem))
 }
 
-// exercise takes the nodes through signing a block, receiving a block, a refused signature and shutdown.
-func (c *programCheck) exercise(ctx context.Context) error {
-	// A wrapper around the nodeos simulator may set its own schedule. Then only "Starting block" lines can be checked.
-	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
+// exercise takes the producer through a refused signature and shutdown, and checks what both nodes have logged.
+func (c *programCheck) exercise(ctx context.Context, produces bool) error {
 	if produces {
-		if err := c.await(ctx, c.standbyIsDone); err != nil {
-			return err
-		}
 		c.producer.gate.Close(1)
 		refused := func(gate.Status) bool { return c.producer.gate.Status().Refused[gate.ReasonClosed] > 0 }
 		if err := c.await(ctx, refused); err != nil {
@@ -189,7 +197,7 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 
 // checkLines checks for the required log lines whose presence a successful signature does not prove.
 func (c *programCheck) checkLines() {
-	if c.producer.stderr() == "" {
+	if c.producer.Output() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
 	}
 	c.require(c.producer.loggedEvent(EventProduced), logline.Produced, "to compare blocks with signatures")

@@ -2,13 +2,13 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,12 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/chain"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/proc"
 	"roundtable/internal/lib/redact"
 	"roundtable/node/gate"
@@ -32,7 +29,6 @@ import (
 const (
 	gateCheckProducer = "eosio"
 	gateCheckSocket   = "gate.sock"
-	checkNiceness     = 10 // low priority, since a node on this host may be signing
 )
 
 // checkChain is CheckProgram's test chain: one producer with a throwaway key.
@@ -43,13 +39,13 @@ type checkChain struct {
 	genesis time.Time
 }
 
-// checkNode is a nodeos on a checkChain, with a gate and a folder of its own.
+// checkNode is a temporary nodeos on a checkChain, with a gate of its own.
 type checkNode struct {
-	dir       string // holds the configuration and the gate's socket
-	trialDir  string // holds the data
+	*TemporaryNode
+	listen, peer string // p2p addresses
+
+	gateDir   string // holds the gate's socket and key
 	gate      *gate.Gate
-	child     *child.Process
-	process   *wrapperBypass
 	closeGate func()
 
 	mu     sync.Mutex
@@ -70,35 +66,49 @@ func gateCheckDir() (string, error) {
 	return dir, nil
 }
 
-// start runs a node that listens on one loopback address and connects to another.
-func (c checkChain) start(ctx context.Context, listen, peer string, paused bool) (*checkNode, error) {
-	dir, err := gateCheckDir()
+// start runs the producer or, if that is given, its paused standby. ready is as await in Temporary.Start, and finds the
+// node in n.
+func (c checkChain) start(ctx context.Context, n, producer *checkNode, ready func() error) (err error) {
+	n.closeGate = func() {}
+	n.gateDir, err = gateCheckDir()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	n := &checkNode{dir: dir, closeGate: func() {}}
-	if n.trialDir, err = trialdir.Make(trialdir.Places(c.program.Home)...); err == nil {
-		err = c.writeFiles(dir, listen, peer, paused)
+	listen := ""
+	if producer != nil {
+		listen = producer.peer
+		n.peer = producer.listen
 	}
-	if err == nil {
-		err = n.openGate(ctx)
+	t := Temporary{Program: c.program, Urgent: true}
+	t.Program.Args = nil // they are meant for the real chain
+	t.Configure = func(configDir string, freeAddress func() string) (TemporarySetup, error) {
+		n.listen = cmp.Or(listen, freeAddress())
+		listen = "" // another start means that it was taken
+		if producer == nil {
+			n.peer = freeAddress()
+		}
+		files, err := c.configFiles(n, producer != nil)
+		return TemporarySetup{
+			Files: files, Args: []string{"--genesis-json", filepath.Join(configDir, "genesis.json")},
+			OpenStdout: func() (*os.File, error) { return n.openGate(ctx, c) },
+		}, err
 	}
-	if err == nil {
-		err = n.spawn(c)
+	_, err = t.Start(ctx, func(started *TemporaryNode) error {
+		n.TemporaryNode = started
+		return ready()
+	})
+	if errors.Is(err, ErrNotStarted) {
+		return fmt.Errorf("%w; check the path and that this user may run it", err)
 	}
-	if err != nil {
-		n.close()
-		return nil, err
-	}
-	return n, nil
+	return err
 }
 
-func (c checkChain) writeFiles(dir, listen, peer string, paused bool) error {
-	socket := filepath.Join(dir, gateCheckSocket)
+func (c checkChain) configFiles(n *checkNode, paused bool) (map[string][]byte, error) {
+	socket := filepath.Join(n.gateDir, gateCheckSocket)
 	public := c.key.Public().String()
 	config, err := nodeargs.FormatINI([]Setting{
 		{Key: "http-server-address", Value: ""}, {Key: "pause-on-startup", Value: strconv.FormatBool(paused)},
-		{Key: "p2p-listen-endpoint", Value: listen}, {Key: "p2p-peer-address", Value: peer},
+		{Key: "p2p-listen-endpoint", Value: n.listen}, {Key: "p2p-peer-address", Value: n.peer},
 		{Key: "connection-cleanup-period", Value: "1"}, {Key: "p2p-max-nodes-per-host", Value: "4"},
 		{Key: "producer-name", Value: gateCheckProducer}, {Key: "enable-stale-production", Value: "true"},
 		{Key: "signature-provider", Value: public + "=KEOSD:unix://" + socket}, {Key: "keosd-provider-timeout", Value: "5000"},
@@ -106,7 +116,7 @@ func (c checkChain) writeFiles(dir, listen, peer string, paused bool) error {
 		{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}, // fact 15
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	buildLogging := BuildLogging
 	if c.leap5 {
@@ -114,25 +124,25 @@ func (c checkChain) writeFiles(dir, listen, peer string, paused bool) error {
 	}
 	logging, err := buildLogging(nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	genesis := fmt.Appendf(nil, `{"initial_timestamp": %q, "initial_key": %q}`, c.genesis.Format(timeLayout), public)
-	files := map[string][]byte{"config.ini": config, "logging.json": logging, "genesis.json": genesis, "keys": []byte(c.key.Export())}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
+	return map[string][]byte{"config.ini": config, "logging.json": logging, "genesis.json": genesis}, nil
 }
 
-func (n *checkNode) openGate(ctx context.Context) error {
-	signer, err := gate.NewFileSigner(filepath.Join(n.dir, "keys"))
+// openGate replaces the gate of an earlier start, and returns the pipe for nodeos' stdout, as a manager does.
+func (n *checkNode) openGate(ctx context.Context, c checkChain) (*os.File, error) {
+	n.closeGate()
+	keys := filepath.Join(n.gateDir, "keys")
+	if err := os.WriteFile(keys, []byte(c.key.Export()), 0o600); err != nil {
+		return nil, err
+	}
+	signer, err := gate.NewFileSigner(keys)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	n.gate, err = gate.New(gate.Config{
-		Socket: filepath.Join(n.dir, gateCheckSocket), Producers: []string{gateCheckProducer}, Signer: signer,
+		Socket: filepath.Join(n.gateDir, gateCheckSocket), Producers: []string{gateCheckProducer}, Signer: signer,
 		OnLine: func(line []byte) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
@@ -143,61 +153,34 @@ func (n *checkNode) openGate(ctx context.Context) error {
 		err = n.gate.Listen()
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	n.gate.Permit(gate.Permit{Epoch: 1, First: 1, Last: chain.Slot(math.MaxUint32)})
 	ctx, cancel := context.WithCancel(ctx)
 	served := make(chan struct{})
 	go func() { _ = n.gate.Serve(ctx); close(served) }() // on failure the check reports that no block was signed
 	n.closeGate = func() { cancel(); <-served }
-	return nil
-}
-
-// spawn starts nodeos and pipes its stdout to the gate, as a manager does.
-func (n *checkNode) spawn(c checkChain) error {
-	stderr, err := os.Create(filepath.Join(n.dir, "stderr"))
-	if err != nil {
-		return err
-	}
-	defer stderr.Close()
 	stdout, err := n.gate.Open()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer stdout.Close()
 	n.gate.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(c.genesis.UnixMilli())}) // this nodeos has no API to query
-	cmd := exec.Command(c.program.Path, "--config-dir", n.dir,                          //nolint:noctx // close kills its whole group
-		"--data-dir", filepath.Join(n.trialDir, "data"), "--genesis-json", filepath.Join(n.dir, "genesis.json"))
-	cmd.Env = environment(c.program.Env)
-	cmd.Stdout = stdout
-	cmd.Stderr = stderr
-	if n.child, err = startChild(cmd); err != nil {
-		return fmt.Errorf("%w; check the path and that this user may run it", err)
-	}
-	n.process = &wrapperBypass{nodeProcess: n.child}
-	_ = unix.Setpriority(unix.PRIO_PGRP, n.child.PID(), checkNiceness) // fails only if our priority is even lower
-	return nil
+	return stdout, nil
 }
 
-// close kills the node and removes its files.
+// close kills the node and removes its files, also after start has failed.
 func (n *checkNode) close() {
-	if n.child != nil && n.child.Running() {
-		n.process.Kill()
-		<-n.child.Done()
+	if n.TemporaryNode != nil {
+		n.Close()
 	}
 	n.closeGate()
-	_ = errors.Join(os.RemoveAll(n.dir), os.RemoveAll(n.trialDir)) // they hold only the test chain
-}
-
-func (n *checkNode) stderr() string {
-	text, _ := os.ReadFile(filepath.Join(n.dir, "stderr")) // unreadable output counts as not logged
-	return strings.TrimSpace(string(text))
+	_ = os.RemoveAll(n.gateDir) // it holds only the test chain's key
 }
 
 func (n *checkNode) loggedEvent(kind EventKind) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.ContainsFunc(append(strings.Split(n.stderr(), "\n"), n.stdout...), func(line string) bool {
+	return slices.ContainsFunc(append(strings.Split(n.Output(), "\n"), n.stdout...), func(line string) bool {
 		e, ok := ParseEvent(line)
 		return ok && e.Kind == kind
 	})
@@ -214,10 +197,10 @@ func (n *checkNode) gateSaw(prefix string) bool {
 }
 
 func (n *checkNode) exitSummary() string {
-	if why := finalErrorLine(strings.Split(n.stderr(), "\n")); why != "" {
-		return describeExit(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
+	if why := finalErrorLine(strings.Split(n.Output(), "\n")); why != "" {
+		return n.ExitText() + ": " + redact.Output(why) + trialdir.Note(n.Dir)
 	}
-	return describeExit(n.child)
+	return n.ExitText()
 }
 
 // stop sends SIGTERM. It returns "" if the node stops cleanly, or else the problem.
@@ -227,7 +210,7 @@ func (n *checkNode) stop(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkStopTimeout)
 	defer cancel()
-	_ = n.process.Signal(syscall.SIGTERM)
+	_ = n.signals.Signal(syscall.SIGTERM)
 	select {
 	case <-n.child.Done():
 	case <-ctx.Done():
@@ -235,8 +218,8 @@ func (n *checkNode) stop(ctx context.Context) string {
 			checkStopTimeout)
 	}
 	_ = n.gate.Flush(ctx)
-	if c, err := DefaultLayout(filepath.Join(n.trialDir, "data")).Holds(); err != nil || !c.Clean() {
-		return "SIGTERM left no clean state (" + describeExit(n.child) + "), so every stop may require a rebuild"
+	if c, err := DefaultLayout(n.dataDir()).Holds(); err != nil || !c.Clean() {
+		return "SIGTERM left no clean state (" + n.ExitText() + "), so every stop may require a rebuild"
 	}
 	return ""
 }

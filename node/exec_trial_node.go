@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"roundtable/internal/antelope/nodeargs"
@@ -17,10 +13,11 @@ import (
 
 // TrialConfig configures Trial, a test run of a temporary node.
 type TrialConfig struct {
-	Program  Program   // used without sidecars; trialArgs drops arguments with effects outside Dir
-	Dir      string    // scratch folder: the chain's files are in Dir/data, config.ini is written to Dir/config
+	Program  Program   // as in Temporary
+	Dir      string    // as in Temporary
+	Genesis  string    // start a new chain from this file
 	Snapshot string    // start from this chain snapshot; Dir/data/state must not exist then (fact 20). "" = from the existing data
-	StateMB  int       // chain-state-db-size-mb: at least what the chain needs; 0 = nodeos' default. An argument takes precedence
+	StateMB  int       // chain-state-db-size-mb: at least what the chain needs; 0 = nodeos' default.
 	Settings []Setting // additional settings; they cannot add producers, keys or peers
 
 	// Silence is how long a starting node may log nothing before it counts as hung (fact 21). 0 means 60 s, or 30 min
@@ -33,10 +30,7 @@ type TrialConfig struct {
 // ErrTrial means that nodeos failed to start or to exit cleanly. The message includes the reason.
 var ErrTrial = errors.New("the test run of nodeos failed")
 
-const (
-	trialStopTimeout = time.Minute
-	maxPortAttempts  = 3 // another process may take the port before nodeos binds it
-)
+const trialStopTimeout = time.Minute
 
 // Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers,
 // keys or peers, waits until its HTTP API responds, requests get_info and stops nodeos, which must exit cleanly. This
@@ -44,8 +38,7 @@ const (
 // returns. Like any run of nodeos, it modifies the data in Dir/data.
 //
 // Trial disables incoming p2p with an empty p2p-listen-endpoint (per Spring's net_plugin.cpp; not seen in a recorded
-// run), because max-clients = 0 would mean no limit. There are no outgoing connections either. The process has a low
-// priority, so that it does not take CPU time from a signing node.
+// run), because max-clients = 0 would mean no limit. There are no outgoing connections either.
 func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 	info, _, err := cfg.run(ctx)
 	return info, err
@@ -55,6 +48,13 @@ func Trial(ctx context.Context, cfg TrialConfig) (Info, error) {
 // so both are run on a new chain in the empty scratch folder, which takes seconds and little memory. An error means
 // that the answer is unknown.
 func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, error) {
+	folder := Temporary{Program: cfg.Program, Dir: cfg.Dir}
+	dir, err := folder.makeDir()
+	if err != nil {
+		return false, err
+	}
+	defer folder.removeDir(dir)
+	cfg.Dir = dir
 	if _, err := Trial(ctx, cfg); err != nil {
 		return false, err
 	}
@@ -67,35 +67,24 @@ func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, er
 }
 
 // run implements Trial. The Exit is non-nil only if nodeos failed to start.
-func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
-	cfg.Program.Sidecars, cfg.Program.Args = nil, withoutMapMode(trialArgs(cfg.Program.Args))
+func (cfg TrialConfig) run(ctx context.Context) (info Info, exit *Exit, err error) {
 	setDefault(&cfg.StopTimeout, trialStopTimeout)
-	for i := 1; ; i++ {
-		info, exit, err := cfg.attempt(ctx)
-		if exit == nil || exit.Cause != CausePortInUse || i == maxPortAttempts || ctx.Err() != nil {
-			return info, exit, err
-		}
-		if cfg.Snapshot == "" {
-			continue
-		}
-		// nodeos has loaded the snapshot before it tried to listen, and would refuse to load it again (fact 20).
-		if err := os.RemoveAll(DefaultLayout(filepath.Join(cfg.Dir, "data")).State); err != nil {
-			return Info{}, exit, fmt.Errorf("node: trial: %w", err)
-		}
+	t := Temporary{Program: cfg.Program, Dir: cfg.Dir, Configure: cfg.configure}
+	n, err := t.try(ctx, func(n *TemporaryNode) (portTaken bool, err error) {
+		info, exit, err = cfg.supervise(ctx, n)
+		return exit != nil && exit.Cause == CausePortInUse, err
+	})
+	if err != nil {
+		return Info{}, exit, err
 	}
+	n.Close()
+	return info, nil, nil
 }
 
-// attempt runs the trial once. exit is set only if nodeos failed to start.
-func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err error) {
-	addr, err := freePort(ctx)
-	if err != nil {
-		return Info{}, nil, err
-	}
-	config := filepath.Join(cfg.Dir, "config")
-	if err := cfg.configure(config, addr); err != nil {
-		return Info{}, nil, err
-	}
-	client, err := NewClient(ClientConfig{Addr: addr})
+// supervise starts and stops the node with a Supervisor, which treats its data as a manager would. exit is set only if
+// nodeos failed to start.
+func (cfg TrialConfig) supervise(ctx context.Context, n *TemporaryNode) (info Info, exit *Exit, err error) {
+	client, err := n.Dial()
 	if err != nil {
 		return Info{}, nil, err
 	}
@@ -103,10 +92,10 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 	pipeline := NewPipeline(PipelineConfig{Log: cfg.Log})
 	defer pipeline.Close()
 	s, err := New(Config{
-		ConfigDir: config, DataDir: filepath.Join(cfg.Dir, "data"), Pipeline: pipeline, Client: client, Log: cfg.Log,
-		Program:   func(context.Context) (Program, error) { return cfg.Program, nil },
+		ConfigDir: n.configDir(), DataDir: n.dataDir(), Pipeline: pipeline, Client: client, Log: cfg.Log,
+		Program:   func(context.Context) (Program, error) { return n.spec.Program, nil },
 		StartDown: true, StartTimeout: cfg.Silence, ReplayTimeout: cfg.Silence, StopTimeout: cfg.StopTimeout,
-		Budget: Budget{Exits: 1}, Recover: RecoverStay, Nice: true,
+		Budget: Budget{Exits: 1}, Recover: RecoverStay, execute: n.execute,
 	})
 	if err != nil {
 		return Info{}, nil, err
@@ -122,11 +111,7 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 		err = errors.Join(err, <-done)
 	}()
 
-	var args []string
-	if cfg.Snapshot != "" {
-		args = []string{"--snapshot", cfg.Snapshot}
-	}
-	if err := s.Start(ctx, args...); err != nil {
+	if err := s.Start(ctx, n.setup.Args...); err != nil {
 		return Info{}, s.Status().LastExit, cfg.failureError(ctx, s, err)
 	}
 	if info, err = client.Info(ctx); err != nil {
@@ -141,37 +126,6 @@ func (cfg TrialConfig) attempt(ctx context.Context) (info Info, exit *Exit, err 
 	return info, nil, nil
 }
 
-// trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports,
-// peers, plugins and keys.
-func trialArgs(args []string) []string {
-	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool {
-		return o.Name != "" && forbiddenInTrial(o.Name)
-	}).Args()
-}
-
-// withoutMapMode removes the real node's database-map-mode. In heap or locked mode, even a trial on an empty chain
-// would take as much memory as that node. TrialConfig.Settings may choose a mode.
-func withoutMapMode(args []string) []string {
-	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Is("database-map-mode") }).Args()
-}
-
-// forbiddenInTrial reports whether an option is forbidden in a trial. nodeos accepts abbreviations, so prefixes count
-// too.
-func forbiddenInTrial(name string) bool {
-	for _, prefix := range []string{"p2p-", "http-", "state-history-", "trace-", "deep-mind", "blocks-", "block-log-", "peer-", "prometheus-"} {
-		if strings.HasPrefix(name, prefix) || strings.HasPrefix(prefix, name) {
-			return true
-		}
-	}
-	for _, exact := range []string{"state-dir", "snapshots-dir", "finalizers-dir", "plugin", "unix-socket-path", "producer-name", "signature-provider", "snapshot", "terminate-at-block",
-		"delete-all-blocks", "replay-blockchain", "hard-replay-blockchain", "allowed-connection"} {
-		if strings.HasPrefix(exact, name) {
-			return true
-		}
-	}
-	return false
-}
-
 func (cfg TrialConfig) failureError(ctx context.Context, s *Supervisor, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("node: trial: %w", ctx.Err())
@@ -182,7 +136,8 @@ func (cfg TrialConfig) failureError(ctx context.Context, s *Supervisor, err erro
 	return fmt.Errorf("%w: %w", ErrTrial, err)
 }
 
-func (cfg TrialConfig) configure(dir, addr string) error {
+func (cfg TrialConfig) configure(_ string, freeAddress func() string) (TemporarySetup, error) {
+	addr := freeAddress()
 	all := []Setting{
 		{Key: "http-server-address", Value: addr}, {Key: "p2p-listen-endpoint", Value: ""}, {Key: "pause-on-startup", Value: "true"},
 		{Key: "plugin", Value: "eosio::chain_api_plugin"},
@@ -192,29 +147,19 @@ func (cfg TrialConfig) configure(dir, addr string) error {
 		all = append(all, Setting{Key: "chain-state-db-size-mb", Value: strconv.Itoa(cfg.StateMB)})
 	}
 	for _, set := range cfg.Settings {
-		if forbiddenInTrial(set.Key) || set.Key == "chain-state-db-size-mb" {
-			return &ConfigError{Key: set.Key, Text: "is not allowed in a trial"}
+		option := nodeargs.Option{Name: set.Key}
+		if set.Key != "database-map-mode" && (isUnsafeOption(option) || isServiceOption(option)) {
+			return TemporarySetup{}, &ConfigError{Key: set.Key, Text: "is not allowed in a trial"}
 		}
 		all = append(all, set)
 	}
 	text, err := nodeargs.FormatINI(all)
-	if err != nil {
-		return err
+	setup := TemporarySetup{Files: map[string][]byte{"config.ini": text}, API: addr}
+	switch {
+	case cfg.Snapshot != "":
+		setup.Args = []string{"--snapshot", cfg.Snapshot}
+	case cfg.Genesis != "":
+		setup.Args = []string{"--genesis-json", cfg.Genesis}
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("node: trial: %w", err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "config.ini"), text, 0o600); err != nil {
-		return fmt.Errorf("node: trial: %w", err)
-	}
-	return nil
-}
-
-// freePort returns a loopback address with an unused port.
-func freePort(ctx context.Context) (string, error) {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("node: trial: %w", err)
-	}
-	return l.Addr().String(), l.Close()
+	return setup, err
 }

@@ -189,10 +189,10 @@ func TestTrial(t *testing.T) {
 
 // TestTrialStaysInItsFolder regardless of the real node's arguments.
 func TestTrialStaysInItsFolder(t *testing.T) {
-	got := trialArgs([]string{"--genesis-json", "/g", "--state-dir", "/fast/state", "--blocks-dir=/b", "--p2p-peer-address", "a:1", "--p2p-peer-address=b:2", "-e",
+	got := temporaryArgs([]string{"--genesis-json", "/g", "--state-dir", "/fast/state", "--blocks-dir=/b", "--p2p-peer-address", "a:1", "--p2p-peer-address=b:2", "-e",
 		"--plugin", "eosio::state_history_plugin", "--state-history-endpoint", "0.0.0.0:8080", "--sim-schedule", "bp", "--http-threads", "4", "--wasm-runtime=eos-vm-jit",
-		"--blocks-l", "5", "--snap", "/s", "--state", "/x", "--deep-mind", "--database-map-mode", "heap", "--chain-state-db-size-mb", "64", "--snapshots-dir"})
-	if text := strings.Join(got, " "); text != "--genesis-json /g -e --sim-schedule bp --wasm-runtime=eos-vm-jit --database-map-mode heap --chain-state-db-size-mb 64" {
+		"--blocks-l", "5", "--snap", "/s", "--state", "/x", "--deep-mind", "--database-map-mode", "heap", "--chain-state-db-size-mb", "64", "--snapshots-dir"}, false)
+	if text := strings.Join(got, " "); text != "--sim-schedule bp --wasm-runtime=eos-vm-jit" {
 		t.Error(text)
 	}
 	for _, key := range []string{"producer-name", "p2p-peer-address", "state-dir", "chain-state-db-size-mb"} {
@@ -298,7 +298,7 @@ func TestReadsStateOfANodeos(t *testing.T) {
 }
 
 func TestATrialDropsAPeerKeyWithItsRestriction(t *testing.T) {
-	got := trialArgs([]string{"--allowed-connection=specified", "--peer-key", "KEY", "--chain-threads=2"})
+	got := temporaryArgs([]string{"--allowed-connection=specified", "--peer-key", "KEY", "--chain-threads=2"}, false)
 	if want := []string{"--chain-threads=2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

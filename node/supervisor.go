@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"sync"
 	"syscall"
 	"time"
@@ -95,7 +96,9 @@ type Config struct {
 	// it returns the reason in wait, and is called again later.
 	Rescue func(e Exit) (again bool, wait string)
 	Statfs func(dir string, st *unix.Statfs_t) error // nil = the real system call
-	Nice   bool                                      // nice 19 and the idle I/O class for nodeos: never for a node that may sign
+
+	// execute, if set, creates the process of a temporary node.
+	execute func(*exec.Cmd) (nodeProcess, error)
 
 	Log *slog.Logger     // nil = discard
 	Now func() time.Time // nil = time.Now; only for timestamps

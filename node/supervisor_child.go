@@ -24,13 +24,16 @@ type nodeProcess interface {
 
 // startChild starts a helper in its own process group. The helper is killed when this process exits, and the rest of
 // its group is killed when the helper exits.
-func startChild(cmd *exec.Cmd) (*child.Process, error) {
+func startChild(cmd *exec.Cmd) (*child.Process, error) { return startChildAs(cmd, nil) }
+
+// startChildAs is startChild for another user; nil keeps ours.
+func startChildAs(cmd *exec.Cmd, user *syscall.Credential) (*child.Process, error) {
 	// An exec from a file system that hangs would hold up the garbage collector, and with it this whole process.
 	if _, err := stuck.Try(cmd.Path, func() ([]byte, error) { return firstLine(cmd.Path), nil }); err != nil {
 		return nil, err
 	}
 	return startExplained(cmd, func() (*child.Process, error) {
-		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
+		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL, User: user})
 	})
 }
 
@@ -39,8 +42,8 @@ func startChild(cmd *exec.Cmd) (*child.Process, error) {
 func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
-	if s.cfg.Nice {
-		return startChild(cmd)
+	if s.cfg.execute != nil {
+		return s.cfg.execute(cmd)
 	}
 	return startExplained(cmd, func() (nodeProcess, error) {
 		switch {

@@ -138,10 +138,6 @@ func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess,
 	if err != nil {
 		return nil, nil, err
 	}
-	if s.cfg.Nice {
-		lowerPriority(c.PID())
-		_ = Expendable(c.PID())
-	}
 	return c, s.drain(ours), nil
 }
 

@@ -69,17 +69,16 @@ func (u *Updater) dryRun(v version, conf configuration) (attach.Rehearsal, error
 	template, err := nodeargs.FormatINI(slices.DeleteFunc(lines, func(s node.Setting) bool {
 		return slices.Contains(dryRunExcluded, s.Key)
 	}))
-	args := nodeargs.Parse(slices.Concat(conf.Args, v.Args)).Without(func(o nodeargs.Option) bool {
-		return o.MayBe(dryRunExcluded...)
-	})
+	args := slices.Concat(conf.Args, v.Args)
 	return attach.Rehearsal{
 		Program: node.Program{
-			Path: cmp.Or(v.Binary, conf.Path), Args: args.Args(), Env: nodeEnv(os.Environ(), conf.Env), Home: c.Manager.Home,
+			Path: cmp.Or(v.Binary, conf.Path), Args: args, Env: nodeEnv(os.Environ(), conf.Env), Home: c.Manager.Home,
 		},
 		Template: string(template), DataDir: c.Node.DataDir, Producers: producers,
 	}, err
 }
 
+// dryRunExcluded are the lines of the template that a dry run omits.
 var dryRunExcluded = []string{
 	"signature-provider", "peer-private-key", "snapshot", "genesis-json", "genesis-timestamp", "replay-blockchain",
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block", "delete-state-history", "print-genesis-json",

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"roundtable/cluster/control"
-	"roundtable/internal/antelope/trialdir"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -115,14 +113,10 @@ func (e *exam) ownChainID(ctx context.Context) chainID {
 }
 
 func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
-	dir, err := trialdir.Make(trialdir.Places(e.cfg.Manager.Home)...)
-	if err != nil {
-		return node.Info{}, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // it holds only the dry run's chain data
 	program := e.nodePreview.Program
-	program.Args = []string{"--genesis-json", e.origin.Genesis}
-	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})
+	program.Args = nil
+	program.Home = e.cfg.Manager.Home
+	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Genesis: e.origin.Genesis})
 }
 
 func (e *exam) staleReason(source string, info node.Info) string {
