@@ -66,14 +66,13 @@ func (b *backups) parseSnapshotRestore(
 			"this is "+b.cfg.Self+", and members do not forward a snapshot's file or URL",
 			"run the command on the host of "+member+", or use --server with that member's API and an admin token")
 	}
-	from, err := datasource.Parse(body.Snapshot, body.SHA256)
+	_, err = datasource.Parse(body.Snapshot, body.SHA256)
+	if errors.Is(err, datasource.ErrUnprotected) {
+		err = hint.With(err, "use https://, or give the file's SHA-256 with --sha256")
+	}
 	if err != nil {
 		message, advice := hint.Split(err)
 		return req, badInput(advice, "the snapshot cannot be used: %s", message)
-	}
-	if from.Unprotected() {
-		return req, badInput("use https://, or give the file's SHA-256 with --sha256",
-			"the snapshot would be downloaded without TLS or a checksum")
 	}
 	d, err := b.parseTask("", "", "", body.Limit, body.Queue)
 	return capability.SnapshotRestore{

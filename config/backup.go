@@ -17,6 +17,7 @@ import (
 	"filippo.io/age"
 
 	"roundtable/backup/store"
+	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/s3params"
 	"roundtable/internal/lib/stuck"
@@ -409,8 +410,9 @@ func (c *Config) checkBootstrap(found *problems) {
 	if scheme := c.checkFetchURL(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {
 		found.add(c, "bootstrap.sha256", "give the archive's SHA-256, from a source that you trust", "is missing: a downloaded archive must have a checksum")
 	}
-	if scheme := c.checkFetchURL(found, "bootstrap.snapshot", b.Snapshot, ".bin.zst"); scheme == "http" && b.SnapshotSHA256() == "" {
-		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "would be downloaded without TLS or a checksum")
+	c.checkFetchURL(found, "bootstrap.snapshot", b.Snapshot, ".bin.zst")
+	if _, err := source.Parse(b.Snapshot, b.SnapshotSHA256()); errors.Is(err, source.ErrUnprotected) {
+		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "%v", err)
 	}
 	if b.Backup != "" && b.Snapshot != "" {
 		found.add(c, "bootstrap.snapshot", "set only one of them", "bootstrap.backup is also set")

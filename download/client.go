@@ -33,6 +33,9 @@ type Config struct {
 	Retries   int                                              // retries after a lost connection; progress resets the count
 	Stall     time.Duration                                    // a connection that is silent this long counts as lost
 	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; defaults to Pause
+
+	// AllowsRedirect, if set, reports whether a redirect may lead to a URL.
+	AllowsRedirect func(*url.URL) bool
 }
 
 // Client performs the downloads for one task.
@@ -51,6 +54,7 @@ type Request struct {
 // Reasons not to follow a redirect.
 var (
 	errDowngrade        = errors.New("it redirects from https to http")
+	errUnsafeRedirect   = errors.New("it redirects to a URL that is not safe to use")
 	errTooManyRedirects = errors.New("there are too many redirects")
 )
 
@@ -71,6 +75,9 @@ func New(cfg Config) *Client {
 		}
 		if last.Scheme == "https" && req.URL.Scheme != "https" {
 			return errDowngrade
+		}
+		if c.AllowsRedirect != nil && !c.AllowsRedirect(req.URL) {
+			return errUnsafeRedirect
 		}
 		if Origin(req.URL) != c.Origin {
 			req.Header.Del("Authorization") // net/http would still send it to a subdomain or another port
@@ -232,7 +239,7 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 	case kind == netfault.Untrusted:
 		return NewProblem(ErrSource, "check whether the server and the proxy need http:// or https://",
 			"%s does not answer with TLS", name).Because(err)
-	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
+	case errors.Is(err, errDowngrade), errors.Is(err, errUnsafeRedirect), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
 	case strings.HasPrefix(err.Error(), "failed to parse Location header"): // it quotes the target with its secrets
 		return NewProblem(ErrSource, "use the final URL", "%s redirects to a malformed URL", name)

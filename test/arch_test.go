@@ -53,7 +53,7 @@ var siblings = map[string]string{
 	"internal/feature/jobs":          "chain fsm api/wire cluster/health cluster/control",
 	"internal/feature/snapshotalert": "config fsm api/wire api/status",
 	"internal/antelope/snapshotfile": "inflate",
-	"internal/feature/source":        "download",
+	"internal/feature/source":        "download inflate",
 	"internal/feature/trial":         "chain fsm cluster/health",
 	"internal/feature/wiring":        "fsm cluster cluster/control cluster/control/operations",
 

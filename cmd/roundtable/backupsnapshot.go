@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -56,6 +57,9 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		}
 	}
 	from, err := source.Parse(req.Snapshot, req.SHA256)
+	if errors.Is(err, source.ErrUnprotected) {
+		err = hint.With(err, "use https://, or give the file's SHA-256 with --sha256")
+	}
 	if err != nil {
 		message, advice := hint.Split(err)
 		return exit.Usagef(advice, "--snapshot: %s", message)

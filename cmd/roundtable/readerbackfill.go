@@ -23,7 +23,7 @@ import (
 var listComment = regexp.MustCompile(`(^|\s)#.*|^\s*(;|//).*`)
 
 func readerPlanCommand() *cobra.Command {
-	var genesis string
+	var genesis, checksums string
 	var stop uint32
 	cmd := interactive(&cobra.Command{
 		Use: "plan SNAPSHOT...|-", Short: "Divide old blocks into ranges for a backfill", Args: cobra.ArbitraryArgs,
@@ -33,7 +33,10 @@ last range.
 
 A SNAPSHOT is a file or a URL, and is not opened. Its name must contain its block's id, or end with
 its number. Otherwise, or if the number may be a date, write it as NUMBER=SNAPSHOT. With -, stdin lists
-one per line. Comments and other files, such as checksums, are ignored.`,
+one per line. Comments and other files, such as checksums, are ignored.
+
+An http:// URL of another host needs a checksum. --checksums takes the output of sha256sum, and finds
+each file by its path or URL, or else by its name.`,
 		Example: "roundtable reader plan --genesis genesis.json snapshots/* > ranges.jsonl\n" +
 			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
 	}, func(_ *cobra.Command, snapshots []string, con *console) error {
@@ -59,6 +62,18 @@ one per line. Comments and other files, such as checksums, are ignored.`,
 		if err != nil {
 			return exit.From(exit.Usage, err)
 		}
+		if checksums != "" {
+			list, err := textfile.Read(checksums)
+			if err != nil {
+				return exit.New(exit.Failed, err.Error(), "--checksums takes a file with the output of sha256sum")
+			}
+			if err := backfill.AddChecksums(plan, string(list)); err != nil {
+				return exit.From(exit.Usage, err)
+			}
+		}
+		if err := backfill.CheckSources(plan); err != nil {
+			return exit.From(exit.Usage, err)
+		}
 		out := json.NewEncoder(con.stdout)
 		out.SetEscapeHTML(false)
 		for _, r := range plan {
@@ -71,6 +86,8 @@ one per line. Comments and other files, such as checksums, are ignored.`,
 		return nil
 	})
 	cmd.Flags().StringVar(&genesis, "genesis", "", "the chain's genesis.json, a `FILE` or URL, for a range from block 2")
+	cmd.Flags().StringVar(&checksums, "checksums", "",
+		"a `FILE` with the SHA-256 of the snapshots and the genesis, as sha256sum prints them")
 	cmd.Flags().Uint32Var(&stop, "stop-block", 0, "end with the bundle that contains block `NUMBER`")
 	return cmd
 }

@@ -14,40 +14,44 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/hint"
 )
 
 const (
 	maxArchiveEntries = 1_000_000
-	sparseBlockSize   = 64 << 10 // blocks of zeros become holes
-	entrySize         = 4 << 10  // disk space of an empty file
+	entrySize         = 4 << 10 // disk space of an empty file
 )
 
 // archive extracts an archive next to the node's data and returns the folder with the chain data. It writes only
 // regular files and folders inside staging: links, devices and paths that escape staging are rejected, and finalizers/
 // is skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *transfer) (string, error) {
-		if err := os.RemoveAll(staging); err != nil {
-			return "", err
-		}
-		if err := t.prepareFolder(staging); err != nil {
-			return "", errors.Join(err, os.RemoveAll(staging))
-		}
-		root, err := os.OpenRoot(staging)
-		if err != nil {
-			return "", err
-		}
-		defer func() { _ = root.Close() }()
-		if err := untar(ctx, t.in, root, t.reserveSpace); err != nil {
-			return "", errors.Join(err, os.RemoveAll(staging))
-		}
-		dir, err := chainRoot(staging)
-		if err == nil {
-			err = u.data.SyncTree(dir)
-		}
-		return dir, err
+	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *source.Transfer) (string, error) {
+		return t.Run(ctx, func() (string, error) { return u.unpackArchive(ctx, t, staging) })
 	})
+}
+
+func (u *unpacker) unpackArchive(ctx context.Context, t *source.Transfer, staging string) (string, error) {
+	if err := os.RemoveAll(staging); err != nil {
+		return "", err
+	}
+	if err := t.PrepareFolder(staging); err != nil {
+		return "", errors.Join(err, os.RemoveAll(staging))
+	}
+	root, err := os.OpenRoot(staging)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = root.Close() }()
+	if err := untar(ctx, t.File, root, t.ReserveSpace); err != nil {
+		return "", errors.Join(err, os.RemoveAll(staging))
+	}
+	dir, err := chainRoot(staging)
+	if err == nil {
+		err = u.data.SyncTree(dir)
+	}
+	return dir, err
 }
 
 // untar extracts below root; os.Root refuses paths that escape it. It calls reserveSpace before each write.
@@ -116,32 +120,5 @@ func unpackFile(
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(copySparse(ctx, f, r, reserveSpace), f.Close())
-}
-
-// copySparse copies r to a new file, leaving holes for blocks of zeros.
-func copySparse(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
-	buffer := make([]byte, sparseBlockSize)
-	zeros := make([]byte, sparseBlockSize)
-	for at := int64(0); ; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		n, err := r.Read(buffer)
-		if !bytes.Equal(buffer[:n], zeros[:n]) {
-			if err := reserveSpace(int64(n)); err != nil {
-				return err
-			}
-			if _, err := f.WriteAt(buffer[:n], at); err != nil {
-				return err
-			}
-		}
-		at += int64(n)
-		switch {
-		case errors.Is(err, io.EOF):
-			return errors.Join(f.Truncate(at), f.Sync())
-		case err != nil:
-			return fmt.Errorf("it cannot be read: %w", err)
-		}
-	}
+	return errors.Join(source.CopySparse(ctx, f, r, reserveSpace), f.Close())
 }

@@ -35,20 +35,15 @@ var allowedUses = map[string][]string{
 	"sourceFolder": {"os.RemoveAll(dir)"}, // links, which it does not follow
 
 	// New data that has not been moved in.
-	"fetch":      {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
-	"runScript":  {"os.RemoveAll(staging)"},
-	"archive":    {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
-	"unpackFile": {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
-	"copySparse": {"f.Truncate(at)"},
-
-	"copySnapshot":  {"os.Rename(t.in.Name(), to)", "os.Create(to)"}, // within a restore's own folder
-	"writeSnapshot": {"to.Truncate(0)"},                              // a file that was just created
+	"fetch":         {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
+	"runScript":     {"os.RemoveAll(staging)"},
+	"unpackArchive": {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
+	"unpackFile":    {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
 
 	// Downloads.
-	"reserveSpace": {"download.Reclaim(t.in.File)"},
-	"attempt":      {"os.RemoveAll(dir)"},
-	"unpackGiven":  {"os.RemoveAll(t.options.Dir)"},
-	"dropFetched":  {"os.RemoveAll(path)"},
+	"attempt":     {"os.RemoveAll(dir)"},
+	"unpackGiven": {"os.RemoveAll(t.Dir)"},
+	"dropFetched": {"os.RemoveAll(path)"},
 
 	// The journals and temporary copies of operations.
 	"dropImage": {"os.RemoveAll(j.Image)", "os.Remove(filepath.Dir(j.Image))"},

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"roundtable/config"
@@ -76,8 +75,8 @@ func fileVersion(name string) string {
 	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
 }
 
-// unpackFunc unpacks an open source, and returns the path of the result.
-type unpackFunc func(*transfer) (string, error)
+// unpackFunc runs a transfer, and returns the path of the result.
+type unpackFunc func(*source.Transfer) (string, error)
 
 // unpackOnce unpacks the source set in a configuration key, unless an earlier attempt already did.
 func (u *unpacker) unpackOnce(
@@ -112,17 +111,18 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 		return err
 	}
 	dir := u.paths.Data(nodedata.StagingFolder, downloadFolder)
-	t := &transfer{from: from, space: u.space, needed: u.last.needed, options: source.Options{
+	t := &source.Transfer{
+		From: from, Disk: u.space.disk(), Needed: u.last.needed,
 		Dir: dir, SumBy: "configuration", Report: u.progress(from.String()), Step: u.step,
-	}}
-	path, err := t.run(ctx, unpack)
-	u.last.needed = t.needed
+	}
+	path, err := unpack(t)
+	u.last.needed = t.Needed
 	onDisk := isFileError(err)
 	localFault := onDisk || errors.Is(err, errNoRoom)
-	if err != nil && t.in != nil && ctx.Err() == nil && !localFault {
+	if err != nil && t.File != nil && ctx.Err() == nil && !localFault {
 		err = defectError{err}
 	}
-	downloaded := (t.in != nil && t.in.Fetched) || errors.Is(err, download.ErrChecksum)
+	downloaded := (t.File != nil && t.File.Fetched) || errors.Is(err, download.ErrChecksum)
 	switch {
 	case err == nil:
 		u.last = unpackResult{from: u.last.from, file: u.last.file, ready: path, readyAt: u.now()}
@@ -160,26 +160,18 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 // chainSnapshot returns a file that nodeos can load: bootstrap.snapshot itself, or an unpacked copy if that is remote,
 // compressed or a .tar.
 func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), func(t *transfer) (string, error) {
-		plain, err := t.openSnapshot()
-		if err != nil {
-			return "", err
-		}
-		defer plain.Close()
-		if isUncompressed(plain) && !t.in.Fetched {
-			return b.Snapshot, checkComplete(b.Snapshot)
-		}
-		to := u.paths.BootSnapshot()
-		if err := t.prepareFolder(filepath.Dir(to)); err != nil {
-			return "", err
-		}
-		// The previous file is kept until the whole source has been read and checked, because the node may have nothing
-		// else to recover from.
-		return to, u.data.PlaceBootSnapshot(func(f *os.File) error {
-			if err := t.writeSnapshot(ctx, plain, f); err != nil {
+	// The previous file is kept until the whole source has been read and checked, because the node may have nothing else
+	// to recover from.
+	place := func(write func(*os.File) error) error {
+		return u.data.PlaceBootSnapshot(func(f *os.File) error {
+			if err := write(f); err != nil {
 				return err
 			}
 			return u.checkReplacement(f.Name())
 		})
-	})
+	}
+	unpack := func(t *source.Transfer) (string, error) {
+		return t.Snapshot(ctx, source.Destination{Path: u.paths.BootSnapshot(), Place: place})
+	}
+	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), unpack)
 }

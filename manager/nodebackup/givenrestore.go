@@ -92,7 +92,7 @@ func (b *backups) fetchGiven(
 	switch {
 	case err != nil:
 	case snapshotfile.Verify(path) != nil:
-		err = errNotASnapshot
+		err = snapshotfile.ErrNotASnapshot
 	case snapshotfile.OfOtherChain(path, chain):
 		err = hint.Withf(errors.New("it belongs to another chain"), "use a snapshot of the chain %s", chain)
 	}
@@ -125,14 +125,14 @@ func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string,
 	if err := b.data.MakeFolder(staging); err != nil {
 		return err
 	}
-	t := &transfer{from: from, space: b.space, options: source.Options{
-		Dir: filepath.Join(staging, downloadFolder), Name: "the URL", SumBy: "request", Step: b.step,
-		Report: transferProgress(report),
-	}}
-	if _, err := t.run(ctx, func(t *transfer) (string, error) { return to, t.copySnapshot(ctx, to) }); err != nil {
+	t := &source.Transfer{
+		From: from, Disk: b.space.disk(), Dir: filepath.Join(staging, downloadFolder), Name: "the URL", SumBy: "request",
+		Step: b.step, Report: transferProgress(report),
+	}
+	if _, err := t.Snapshot(ctx, source.Destination{Path: to, Copy: true}); err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(t.options.Dir), b.data.SyncTree(staging))
+	return errors.Join(os.RemoveAll(t.Dir), b.data.SyncTree(staging))
 }
 
 // transferProgress reports download and verification as the first half of a step, and unpacking as the second.
@@ -144,7 +144,7 @@ func transferProgress(report progressFunc) func(done, size int64, text string) {
 		if size > 0 {
 			percent, amount = int(50*done/size), amount+" of "+meter.FormatSize(size)
 		}
-		if text == unpacking {
+		if text == source.Unpacking {
 			percent += 50
 		}
 		reached = max(reached, percent)
@@ -187,7 +187,7 @@ func (b *backups) keepGiven(ctx context.Context, j *journal) error {
 
 // copyToLocal copies a snapshot from another disk to the bootstrap snapshot's path.
 func (b *backups) copyToLocal(ctx context.Context, path string) error {
-	if err := b.space.checkAvailable(b.paths.LocalFolder(), describeSnapshot(path).Size); err != nil {
+	if err := b.space.disk().Check(b.paths.LocalFolder(), describeSnapshot(path).Size); err != nil {
 		return err
 	}
 	from, err := os.Open(path)
@@ -195,5 +195,7 @@ func (b *backups) copyToLocal(ctx context.Context, path string) error {
 		return err
 	}
 	defer from.Close()
-	return b.data.PlaceBootSnapshot(func(to *os.File) error { return copySparse(ctx, to, from, func(int64) error { return nil }) })
+	return b.data.PlaceBootSnapshot(func(to *os.File) error {
+		return source.CopySparse(ctx, to, from, func(int64) error { return nil })
+	})
 }

@@ -135,9 +135,6 @@ func (o *Origin) setFile(key, kind, name string, check func(*os.File) error) err
 	return nil
 }
 
-var errNotASnapshot = hint.New("it is not a chain snapshot",
-	"use a snapshot's .bin file, which may be compressed or in a .tar")
-
 // checkSnapshotFile rejects a file whose header rules out a chain snapshot, and an uncompressed snapshot that is
 // truncated.
 func checkSnapshotFile(f *os.File) error {
@@ -152,5 +149,5 @@ func checkSnapshotFile(f *os.File) error {
 	if inflate.Format(plain.Head) != "" || bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
 		return nil
 	}
-	return cmp.Or(snapshotfile.CheckFormat(plain.Head), errNotASnapshot)
+	return cmp.Or(snapshotfile.CheckFormat(plain.Head), snapshotfile.ErrNotASnapshot)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"roundtable/config"
+	"roundtable/internal/feature/source"
 )
 
 // TestSnapshotsAsToolsPackThem runs the real tools on s.bin, a snapshot with a hole. Each command writes the file out.
@@ -52,7 +53,7 @@ func TestSnapshotsAsToolsPackThem(t *testing.T) {
 			f, err := os.Create(filepath.Join(dir, "s.bin"))
 			if err == nil {
 				defer f.Close()
-				err = copySparse(t.Context(), f, bytes.NewReader(want), unbounded)
+				err = source.CopySparse(t.Context(), f, bytes.NewReader(want), unbounded)
 			}
 			if err != nil {
 				t.Fatal(err)

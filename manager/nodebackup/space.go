@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/clock"
-	"roundtable/download"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/panics"
@@ -63,7 +63,7 @@ const (
 	guardInterval = 250 * time.Millisecond
 )
 
-var errNoRoom = errors.New("not enough disk space")
+var errNoRoom = source.ErrNoRoom
 
 // shortage describes a lack of disk space or memory. It matches errNoRoom.
 type shortage struct {
@@ -225,13 +225,9 @@ func (d diskSpace) diskAdvice() string {
 	return "free some space there; data that an earlier restore moved aside is in " + d.paths.Data(nodedata.AsideFolder)
 }
 
-// available returns how many bytes may be written into a folder while enough space stays free.
-func (d diskSpace) available(dir string) (int64, error) {
-	free, err := d.free(dir)
-	if errors.Is(err, fsutil.ErrUnknownSpace) { // see checkDisk
-		return maxBytes, nil
-	}
-	return int64(min(free, maxBytes)) - max(minFreeBytes, d.reserve(dir)), err
+// disk returns the limits for a download or a copy.
+func (d diskSpace) disk() source.Disk {
+	return source.Disk{Free: d.free, Reserve: d.reserve, Advice: d.diskAdvice()}
 }
 
 // unknownThreshold reports whether the operator has set nodeos' free-space threshold, but there is no config.ini to
@@ -247,19 +243,4 @@ func (d diskSpace) unknownThreshold() bool {
 	const prefix = "resource-monitor-"
 	inArgs := func(o nodeargs.Option) bool { return strings.HasPrefix(o.Name, prefix) }
 	return strings.Contains(string(template), prefix) || slices.ContainsFunc(nodeargs.Parse(c.Args), inArgs)
-}
-
-func (d diskSpace) checkAvailable(dir string, bytes int64) error {
-	room, err := d.available(dir)
-	if err == nil && room < bytes {
-		err = d.tooSmall(dir, bytes, room)
-	}
-	return err
-}
-
-func (d diskSpace) tooSmall(dir string, bytes, room int64) error {
-	return download.NewProblem(download.ErrNoSpace, d.diskAdvice(),
-		"at least %s are needed in %s, but only %s are available, since %s must stay free",
-		meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)),
-		meter.FormatSize(max(minFreeBytes, d.reserve(dir)))).Because(errNoRoom)
 }

@@ -219,6 +219,37 @@ func Verify(path string) error {
 	}
 }
 
+// ErrNotASnapshot is the error for a file that does not begin like a chain snapshot.
+var ErrNotASnapshot = hint.New("it is not a chain snapshot",
+	"use a snapshot's .bin file, which may be compressed or in a .tar")
+
+// Check refuses a file that is no chain snapshot, or is known to be incomplete. The four bytes after Magic are the
+// version of the layout. Only version 1 is known to consist of the sections that Verify walks, so nodeos judges a file
+// of any other.
+func Check(path string) error {
+	const knownHeader = Magic + "\x01\x00\x00\x00"
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	header := make([]byte, len(knownHeader))
+	_, err = f.ReadAt(header, 0)
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return err
+	case err != nil || !bytes.HasPrefix(header, []byte(Magic)):
+		return ErrNotASnapshot
+	case string(header) != knownHeader:
+		return nil
+	}
+	err = Verify(path)
+	if errors.Is(err, ErrIncomplete) {
+		return hint.With(fmt.Errorf("it is %w", ErrIncomplete), "get a complete copy of the file")
+	}
+	return err
+}
+
 // ReadTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
 func ReadTrailer(r io.Reader) error {
 	const largestRecord = 64 << 20 // tar --blocking-factor

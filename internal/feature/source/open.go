@@ -14,19 +14,9 @@ import (
 )
 
 const (
-	stallTimeout = 2 * time.Minute // longest wait for data
-	maxRetries   = 2               // consecutive retries without progress
+	stallTimeout   = 2 * time.Minute // longest wait for data
+	defaultRetries = 2
 )
-
-// Options say how to open a source. Only Name is optional.
-type Options struct {
-	Dir    string // a folder dedicated to this download; the caller removes it
-	Name   string // how errors refer to a URL; by default, its masked form
-	SumBy  string // where the checksum came from, such as "configuration"
-	Room   func(missing int64) error
-	Report func(done, size int64, text string) // size is 0 if it is unknown
-	Step   func(op string)                     // called after each change on disk
-}
 
 // File is an open source file: complete, and verified if a checksum was given.
 type File struct {
@@ -35,13 +25,14 @@ type File struct {
 	Size    int64
 }
 
-// Open downloads a source if it is remote, and verifies its checksum. Without a checksum, an earlier download is never
+// open downloads the source if it is remote, and verifies its checksum. Without a checksum, an earlier download is never
 // reused, because the URL's content may have changed.
-func (s Source) Open(ctx context.Context, o Options) (*File, error) {
+func (t *Transfer) open(ctx context.Context) (*File, error) {
+	s := t.From
 	if s.url != nil {
-		f, err := s.fetch(ctx, o)
+		f, err := t.fetch(ctx)
 		if err != nil {
-			return nil, maskURLs(err, cmp.Or(o.Name, s.String()))
+			return nil, maskURLs(err, cmp.Or(t.Name, s.String()))
 		}
 		return f, nil
 	}
@@ -49,10 +40,10 @@ func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	if err != nil || s.sha256 == "" {
 		return f, err
 	}
-	have, _, err := download.Sum(ctx, f.File, o.Report)
+	have, _, err := download.Sum(ctx, f.File, t.Report)
 	if err == nil && have != s.sha256 {
 		err = hint.Withf(fmt.Errorf("it has SHA-256 %s, not %s", have, s.sha256),
-			"check the sha256 in the %s, which must match the file before unpacking, or get the file again", o.SumBy)
+			"check the sha256 in the %s, which must match the file before unpacking, or get the file again", t.SumBy)
 	}
 	if err == nil {
 		_, err = f.Seek(0, io.SeekStart)
@@ -92,15 +83,18 @@ func (s Source) openPath() (*File, error) {
 	return &File{File: f, Size: info.Size()}, nil
 }
 
-func (s Source) fetch(ctx context.Context, o Options) (*File, error) {
-	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+func (t *Transfer) fetch(ctx context.Context) (*File, error) {
+	s := t.From
+	if err := os.MkdirAll(t.Dir, 0o755); err != nil {
 		return nil, err
 	}
-	c := download.New(download.Config{Retries: maxRetries, Stall: stallTimeout})
+	c := download.New(download.Config{
+		Retries: cmp.Or(t.Retries, defaultRetries), Stall: stallTimeout, AllowsRedirect: s.isProtectedAt,
+	})
 	defer c.Close()
 	path, size, err := c.Fetch(ctx, download.File{
-		Request: download.Request{URL: s.url}, SHA256: s.sha256, By: o.SumBy, Dir: o.Dir, Report: o.Report, Step: o.Step,
-		Room: func(missing, _ int64) error { return o.Room(missing) },
+		Request: download.Request{URL: s.url}, SHA256: s.sha256, By: t.SumBy, Dir: t.Dir, Report: t.Report, Step: t.Step,
+		Room: func(missing, _ int64) error { return t.Disk.Check(t.Dir, max(missing, t.Needed)) },
 	})
 	if err != nil {
 		return nil, err

@@ -1,5 +1,5 @@
-// Package source parses, opens and masks a file or URL that an operator names as the source of a node's data. Its
-// errors and names never reveal a URL's secrets, and it never changes the operator's file.
+// Package source parses, fetches and unpacks a file or URL that an operator names as the source of a node's data. Its
+// errors and names never reveal a URL's secrets, and it never changes the operator's file. Begin with snapshot.go.
 package source
 
 import (
@@ -36,7 +36,12 @@ func Label(name string) string {
 	return name
 }
 
-// Parse checks the syntax of a name and of its optional checksum. It opens nothing.
+// ErrUnprotected means that somebody on the network could replace a source's content unnoticed, while nodeos trusts the
+// state that it starts from. It has no hint, because each caller takes the checksum in its own way.
+var ErrUnprotected = errors.New("it would be downloaded without TLS or a checksum")
+
+// Parse checks the syntax of a name and of its optional checksum, and returns ErrUnprotected for an http:// URL of
+// another host without a checksum. It opens nothing.
 func Parse(name, sha256 string) (Source, error) {
 	s := Source{sha256: strings.ToLower(sha256)}
 	if sha256 != "" && !checksum.MatchString(s.sha256) {
@@ -56,16 +61,17 @@ func Parse(name, sha256 string) (Source, error) {
 		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote the URL
 			"write https://HOST/FILE, or a path; percent-encode / ? # and % in a password")
 	}
+	if !s.isProtectedAt(s.url) {
+		return Source{}, ErrUnprotected
+	}
 	return s, nil
 }
 
-// Unprotected reports whether somebody on the network could replace the content unnoticed.
-func (s Source) Unprotected() bool {
-	if s.url == nil || s.url.Scheme == "https" || s.sha256 != "" {
-		return false
-	}
-	host := s.url.Hostname()
-	return host != "localhost" && !net.ParseIP(host).IsLoopback()
+// isProtectedAt reports whether the content can be trusted if it is downloaded from a URL.
+func (s Source) isProtectedAt(u *url.URL) bool {
+	host := u.Hostname()
+	onThisHost := strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+	return u.Scheme == "https" || s.sha256 != "" || onThisHost
 }
 
 // String names the source for display. A path that does not exist is hidden, since it may be a malformed URL.

@@ -29,8 +29,8 @@ func TestErrorsOfADownloadNameNoURL(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	o := Options{
-		Dir: t.TempDir(), Name: "the URL", Room: func(int64) error { return nil },
+	o := &Transfer{
+		Dir: t.TempDir(), Name: "the URL", Disk: Disk{Free: func(string) (uint64, error) { return 1 << 40, nil }},
 		Report: func(int64, int64, string) {}, Step: func(string) {},
 	}
 	for path, want := range map[string]error{
@@ -40,9 +40,25 @@ func TestErrorsOfADownloadNameNoURL(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = s.Open(t.Context(), o)
+		o.From = s
+		_, err = o.Snapshot(t.Context(), Destination{})
 		if !errors.Is(err, want) || !strings.HasPrefix(err.Error(), o.Name) || strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("%s: got %v, want %q about %q, without the secret", path, err, want, o.Name)
+		}
+	}
+}
+
+func TestPlainHTTPNeedsAChecksumOrThisHost(t *testing.T) {
+	for name, want := range map[string]error{
+		"http://example.invalid/s": ErrUnprotected, "HTTP://example.invalid/s": ErrUnprotected,
+		"http://localhost.example.invalid/s": ErrUnprotected, "https://example.invalid/s": nil,
+		"http://127.0.0.1:1/s": nil, "http://[::1]/s": nil, "http://LocalHost/s": nil, "/s": nil,
+	} {
+		if _, err := Parse(name, ""); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", name, err, want)
+		}
+		if _, err := Parse(name, strings.Repeat("a", 64)); err != nil {
+			t.Errorf("%s with a checksum: got %v, want no error", name, err)
 		}
 	}
 }

@@ -1,197 +1,129 @@
 package backfill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"roundtable/clock"
-	"roundtable/download"
-	"roundtable/internal/antelope/genesisfile"
 	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 )
 
 const (
-	deepMindPipe = "/dev/fd/3" // the first of a command's ExtraFiles
+	deepMindPipe = "/dev/fd/3"
 
 	// firstResponseTimeout limits the time from a node's first deep-mind output (the ABIs) to its first API response.
 	firstResponseTimeout = 5 * time.Minute
-
-	downloadRetries      = 5
-	downloadStallTimeout = 2 * time.Minute
 )
 
-// process is a throwaway nodeos. Reading from it yields its deep-mind output.
+// process is a temporary nodeos. Reading from it yields its deep-mind output.
 type process struct {
-	*child.Process
+	*node.TemporaryNode
+	log       *os.File
 	output    *os.File
 	bytesRead atomic.Int64 // bytes of output
 	sawEOF    atomic.Bool  // output reached EOF
-	log       string
-	http      string // API address
+
+	chainID string   // "" if the node did not tell it
+	spool   *os.File // the output that was read while waiting for chainID
 }
 
+// startNode starts the range's node in dir, and waits for its chain ID. The caller must close it.
 func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, error) {
-	configDir := filepath.Join(dir, "config")
-	if err := j.writeConfig(ctx, configDir); err != nil {
-		return nil, err
-	}
-	flag := "--genesis-json"
-	path := cmp.Or(j.Genesis, j.Snapshot)
-	path, err := j.fetch(ctx, path, filepath.Join(dir, "download"))
-	if err == nil && j.Snapshot != "" {
-		flag = "--snapshot"
-		path, err = j.unpack(ctx, path, filepath.Join(dir, "snapshot.bin"))
-	}
+	files, err := j.configFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
-	source, err := genesisfile.Readable([]string{flag, path}, configDir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	origin, err := j.fetch(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	// Use arbitrary free ports, so that ranges can share a host.
-	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	p := new(process)
+	p.log, err = os.Create(logPath)
 	if err != nil {
 		return nil, err
 	}
-	http := probe.Addr().String()
-	probe.Close()
-	log, err := os.Create(logPath)
+	t := node.Temporary{Program: node.Program{Path: j.Nodeos}, Places: []string{dir}, Log: p.log}
+	t.Configure = func(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+		api := freeAddress()
+		addresses := []string{"--http-server-address", api, "--p2p-listen-endpoint", "127.0.0.1:0"}
+		return node.TemporarySetup{Files: files, Args: slices.Concat(origin, addresses), API: api, OpenFD3: p.openPipe}, nil
+	}
+	_, err = t.Start(ctx, func(n *node.TemporaryNode) error {
+		p.TemporaryNode = n
+		return p.awaitChainID(ctx, dir)
+	})
 	if err != nil {
+		p.close()
 		return nil, err
 	}
-	defer log.Close()
-	output, deepMind, err := os.Pipe()
-	if err != nil {
-		return nil, err
-	}
-	defer deepMind.Close()
-	folders := []string{"--config-dir", configDir, "--data-dir", filepath.Join(dir, "data")}
-	addresses := []string{"--http-server-address", http, "--p2p-listen-endpoint", "127.0.0.1:0"}
-	cmd := exec.CommandContext(ctx, j.Nodeos, slices.Concat(folders, source, addresses)...)
-	cmd.Stdout = log
-	cmd.Stderr = log
-	cmd.ExtraFiles = []*os.File{deepMind}
-	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
-	if err != nil {
-		return nil, errors.Join(err, output.Close())
-	}
-	return &process{Process: p, output: output, log: logPath, http: http}, nil
+	return p, nil
 }
 
-// writeConfig writes a reader's nodeos configuration to dir.
-func (j Job) writeConfig(ctx context.Context, dir string) error {
+// openPipe discards the output of an earlier start, and returns the end that nodeos writes deep mind to.
+func (p *process) openPipe() (deepMind *os.File, err error) {
+	p.closeOutput()
+	p.bytesRead.Store(0)
+	p.sawEOF.Store(false)
+	p.output, deepMind, err = os.Pipe()
+	return deepMind, err
+}
+
+func (p *process) closeOutput() {
+	_ = errors.Join(p.output.Close(), p.spool.Close()) // either may be nil
+}
+
+func (p *process) close() {
+	if p.TemporaryNode != nil {
+		p.Close()
+	}
+	p.closeOutput()
+	_ = p.log.Close()
+}
+
+// configFiles returns a reader's nodeos configuration.
+func (j Job) configFiles(ctx context.Context) (map[string][]byte, error) {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {
-		return hint.With(fmt.Errorf("cannot run %s: %w", j.Nodeos, err), "specify the binary with --nodeos")
+		return nil, hint.With(fmt.Errorf("cannot run %s: %w", j.Nodeos, err), "specify the binary with --nodeos")
 	}
 	template, err := node.ParseINI(j.Template)
 	if err != nil {
-		return hint.With(err, "correct the --nodeos-config file")
+		return nil, hint.With(err, "correct the --nodeos-config file")
 	}
 	hasPeers := len(j.Peers) > 0
 	for _, s := range template {
 		hasPeers = hasPeers || s.Key == "p2p-peer-address"
 		if nodeargs.IsPath(s.Key) && filepath.IsAbs(s.Value) && strings.HasSuffix(s.Key, "-dir") {
-			return hint.With(fmt.Errorf("%s is a folder that all ranges and other nodes would share", s.Key),
+			return nil, hint.With(fmt.Errorf("%s is a folder that all ranges and other nodes would share", s.Key),
 				"remove it from the --nodeos-config file: each range keeps its own folders in --work-dir")
 		}
 	}
 	if !hasPeers {
-		return hint.New("nodeos has no peer to get the blocks from", "add --peer HOST:PORT of a node that has them")
+		return nil, hint.New("nodeos has no peer to get the blocks from", "add --peer HOST:PORT of a node that has them")
 	}
 	deepMind := &node.DeepMind{File: deepMindPipe, TiersUp: tiersUp, NoConsole: !j.Console}
 	logging, err := deepMind.Logging(nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	built, err := node.Build(node.Settings{
 		Template: j.Template, Peers: j.Peers, HTTP: "127.0.0.1:8888", DeepMind: deepMind,
 		Extra: []node.Setting{{Key: "block-log-retain-blocks", Value: "0"}},
 	})
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return errors.Join(os.WriteFile(filepath.Join(dir, "config.ini"), built.Text, 0o600),
-		os.WriteFile(filepath.Join(dir, "logging.json"), logging, 0o600))
-}
-
-// fetch returns the absolute path of source, first downloading it into dir if it is a URL.
-func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
-	if !strings.Contains(source, "://") {
-		if err := redact.CheckPath(source); err != nil {
-			return "", hint.With(fmt.Errorf("the range's snapshot or genesis: %w", err),
-				"run this where the plan's files are, or create the plan with URLs")
-		}
-		return userpath.Abs(source)
-	}
-	from, err := url.Parse(source)
-	if err != nil {
-		return "", errors.New("the range's file is neither a path nor a URL") // the error's text may contain a password
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", err
-	}
-	j.Say("downloading %s from %s", filepath.Base(from.Path), from.Host)
-	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStallTimeout})
-	defer c.Close()
-	path, _, err := c.Fetch(ctx, download.File{
-		Request: download.Request{URL: from}, Dir: dir,
-		Room: func(int64, int64) error { return nil }, Report: func(int64, int64, string) {}, Step: func(string) {},
-	})
-	return path, err
-}
-
-// unpack returns the path of a snapshot that nodeos can read, unpacking it to the path "to" if necessary.
-func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
-	if snapshotfile.Readable(path) {
-		return path, nil
-	}
-	j.Say("unpacking the snapshot")
-	packed, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer packed.Close()
-	defer context.AfterFunc(ctx, func() { packed.Close() })()
-	file, err := snapshotfile.Decompress(packed)
-	if err == nil {
-		defer file.Close()
-		err = file.Unwrap(func(snapshot io.Reader) error {
-			out, err := os.Create(to)
-			if err != nil {
-				return err
-			}
-			_, err = io.Copy(out, snapshot)
-			return errors.Join(err, out.Close())
-		})
-	}
-	if err != nil {
-		return "", fmt.Errorf("cannot unpack %s: %w", path, err)
-	}
-	return to, nil
+	return map[string][]byte{"config.ini": built.Text, "logging.json": logging}, err
 }
 
 func (p *process) Read(b []byte) (int, error) {
@@ -203,75 +135,63 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// awaitChainID asks the node for its chain ID. It returns "" if the node exits first or exceeds firstResponseTimeout. A
-// node responds only while its output is being drained, so the output is spooled to a file in dir. The returned file is
+// awaitChainID asks the node for its chain ID, which stays "" if the node exits first or exceeds firstResponseTimeout.
+// A node responds only while its output is being drained, so the output is spooled to a file in dir, which is then
 // positioned at its start.
-func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, spool *os.File, err error) {
-	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
+func (p *process) awaitChainID(ctx context.Context, dir string) error {
+	api, err := p.Dial()
 	if err != nil {
-		return "", nil, err
+		return err
 	}
 	defer api.Close()
-	if spool, err = os.Create(filepath.Join(dir, "start.dmlog")); err != nil {
-		return "", nil, err
+	p.spool, err = os.Create(filepath.Join(dir, "start.dmlog"))
+	if err != nil {
+		return err
 	}
 	copied := make(chan error, 1)
 	go func() {
-		_, err := io.Copy(spool, p)
+		_, err := io.Copy(p.spool, p)
 		copied <- err
 	}()
-	for waitStart := time.Now(); chainID == "" && len(copied) == 0 && time.Since(waitStart) < firstResponseTimeout; {
+	p.chainID = ""
+	for waitStart := time.Now(); p.chainID == "" && len(copied) == 0 && time.Since(waitStart) < firstResponseTimeout; {
 		if p.bytesRead.Load() == 0 { // loading a snapshot has no time limit
 			waitStart = time.Now()
 		}
 		if info, err := api.Info(ctx); err == nil {
-			chainID = info.ChainID
+			p.chainID = info.ChainID
 		} else if clock.Sleep(ctx, 100*time.Millisecond) != nil {
 			break
 		}
 	}
 	_ = p.output.SetReadDeadline(time.Now()) // pipes support deadlines
 	if err = <-copied; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		_, err = spool.Seek(0, io.SeekStart)
+		_, err = p.spool.Seek(0, io.SeekStart)
 	}
-	if err = errors.Join(err, p.output.SetReadDeadline(time.Time{}), context.Cause(ctx)); err != nil {
-		spool.Close()
+	if p.sawEOF.Load() { // only its exit shows whether it has lost its port
+		select {
+		case <-p.Done():
+		case <-ctx.Done():
+		}
 	}
-	return chainID, spool, err
-}
-
-func (p *process) kill() {
-	p.Kill()
-	<-p.Done()
-	p.output.Close()
+	return errors.Join(err, p.output.SetReadDeadline(time.Time{}), context.Cause(ctx))
 }
 
 // failure describes an unexpected exit.
 func (p *process) failure() error {
-	code, signal := p.Exit()
-	how := fmt.Sprintf("with exit code %d", code)
-	if signal != 0 {
-		how = "on signal " + signal.String()
-	}
-	return hint.With(fmt.Errorf("nodeos exited before the range was complete, %s%s", how, p.logTail()),
-		"fix the cause, and run this range again; the full log is in "+p.log)
+	how := p.ExitText()
+	return hint.With(fmt.Errorf("nodeos exited before the range was complete (%s)%s", how, p.logTail()),
+		"fix the cause, and run this range again; the full log is in "+p.log.Name())
 }
 
 // logTail returns the end of the node's log for an error message, since the log file is lost when a container is
 // removed.
 func (p *process) logTail() string {
-	const tailBytes, tailLines = 16 << 10, 12
-	log, err := os.Open(p.log)
-	if err != nil {
-		return ""
-	}
-	defer log.Close()
-	_, _ = log.Seek(-tailBytes, io.SeekEnd) // a shorter log is read from its start
-	tail, _ := io.ReadAll(log)
-	lines := strings.Split(strings.TrimSpace(string(tail)), "\n")
+	const tailLines, lineLength = 12, 2000
+	lines := strings.Split(p.Output(), "\n")
 	lines = lines[max(len(lines)-tailLines, 0):]
 	for i, line := range lines {
-		lines[i] = node.Mask(line)
+		lines[i] = fmt.Sprintf("%.*s", lineLength, node.Mask(line))
 	}
 	return ". Its log ends with:\n" + strings.Join(lines, "\n")
 }

@@ -26,6 +26,7 @@ type Range struct {
 	Last     uint32 `json:"last"`
 	Snapshot string `json:"snapshot,omitempty"`
 	Genesis  string `json:"genesis,omitempty"`
+	SHA256   string `json:"sha256,omitempty"` // of that file, before it is unpacked
 }
 
 // Plan returns contiguous ranges. Each starts with the first bundle after its snapshot. The last range ends with the

@@ -1,6 +1,7 @@
 package backfill
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -14,11 +15,11 @@ func TestRangesMeetWithoutAHole(t *testing.T) {
 		byNumber = "https://example.com/snapshot-2024-01-01-04-eos-v6-0000250099.bin.zst?key=1"
 	)
 	snapshots := []string{byNumber, "399950=late.tar.gz", byID, "250010=same hundred.bin"}
-	want := []Range{{2, 100_099, "", "genesis.json"}, {100_100, 250_099, byID, ""}, {250_100, 399_999, byNumber, ""}}
+	want := []Range{{2, 100_099, "", "genesis.json", ""}, {100_100, 250_099, byID, "", ""}, {250_100, 399_999, byNumber, "", ""}}
 	for stop, want := range map[uint32][]Range{
 		0:       want,
-		400_000: append(slices.Clone(want), Range{400_000, 400_099, "late.tar.gz", ""}),
-		99:      {{2, 99, "", "genesis.json"}},
+		400_000: append(slices.Clone(want), Range{400_000, 400_099, "late.tar.gz", "", ""}),
+		99:      {{2, 99, "", "genesis.json", ""}},
 	} {
 		if got, err := Plan("genesis.json", snapshots, stop); err != nil || !slices.Equal(got, want) {
 			t.Errorf("up to block %d: %v, %v; want %v", stop, got, err, want)
@@ -37,7 +38,7 @@ func TestSelect(t *testing.T) {
 		{"first":300,"last":400,"snapshot":"s"}
 		{"first":300,"last":399}
 		300 399 s`)
-	for index, want := range []Range{{2, 199, "", "g"}, {200, 299, "s", ""}, {}, {}, {}, {}, {}} {
+	for index, want := range []Range{{2, 199, "", "g", ""}, {200, 299, "s", "", ""}, {}, {}, {}, {}, {}} {
 		if got, err := Select(plan, index); got != want || (hint.Of(err) != "") != (want == Range{}) {
 			t.Errorf("range %d: %v, %v", index, got, err)
 		}
@@ -62,5 +63,30 @@ func TestChecksumsAndCommentsAreNoSnapshots(t *testing.T) {
 	want := []Range{{First: 100_100, Last: 700_099, Snapshot: "s-100000.tar.gz"}}
 	if got, err := Plan("", list, 0); !slices.Equal(got, want) {
 		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+}
+
+func TestChecksumsAreFoundByPathOrName(t *testing.T) {
+	a, b, c := strings.Repeat("a", 64), strings.Repeat("b", 64), strings.Repeat("c", 64)
+	plan := []Range{
+		{Genesis: "genesis.json"}, {Snapshot: "http://example.invalid/one.bin?key=1"},
+		{Snapshot: "x/same name.bin"}, {Snapshot: "y/same name.bin"},
+	}
+	if err := CheckSources(plan); err == nil || !strings.Contains(err.Error(), "range 1") {
+		t.Errorf("without checksums: got %v, want range 1 refused", err)
+	}
+	list := strings.ToUpper(a) + " *./old/one.bin\r\n" + b + "  x/same name.bin\n" + c + "  y/same name.bin\n"
+	if err := errors.Join(AddChecksums(plan, list), CheckSources(plan)); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"", a, b, c} {
+		if got := plan[i].SHA256; got != want {
+			t.Errorf("range %d: got %q, want %q", i, got, want)
+		}
+	}
+	for _, bad := range []string{list, "no checksums"} {
+		if err := AddChecksums([]Range{{Snapshot: "z/same name.bin"}}, bad); hint.Of(err) == "" {
+			t.Errorf("%q: got %v, want an error with a hint", bad, err)
+		}
 	}
 }

@@ -89,13 +89,9 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 	if err != nil {
 		return err
 	}
-	defer n.kill()
-	chainID, input, err := n.awaitChainID(ctx, dir)
-	if err != nil {
-		return err
-	}
-	defer input.Close()
-	if err := j.checkChain(ctx, bucket, chainID); errors.Is(err, errNoChainID) && n.sawEOF.Load() {
+	defer n.close()
+	defer context.AfterFunc(ctx, n.Kill)() // ends a read of its output
+	if err := j.checkChain(ctx, bucket, n.chainID); errors.Is(err, errNoChainID) && n.sawEOF.Load() {
 		return n.failure()
 	} else if err != nil || first == 0 {
 		return err
@@ -105,7 +101,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 	defer cancel(nil)
 	read := int64(0)
 	lastProgress := time.Now()
-	_, err = reader.Convert(ctx, io.MultiReader(input, n), reader.ConvertOptions{
+	_, err = reader.Convert(ctx, io.MultiReader(n.spool, n), reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
 			if s.First > first { // fail now, rather than at the end of the range
