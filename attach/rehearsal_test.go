@@ -77,6 +77,7 @@ func TestLookRunsNodeos(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t, c.config)
 			m.runAsTester()
+			m.answers["systemctl show --property=LoadState"] = "LoadState=loaded\n"
 			m.options.Program, m.chain.version = program, "" // whichever it is
 			if c.wrapper != "" {
 				m.options.Program = m.write("bin/wrapper", "#!/bin/sh\n"+c.wrapper+"\n")
