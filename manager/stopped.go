@@ -37,7 +37,7 @@ func (m *manager) stoppedFeaturesAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		add := func(id, which string) {
 			alerts.Add(alertFeatureStopped, "member %s has stopped a feature after a panic", id).Member(id).
-				Detail(": %s; to start it again, run on that host: roundtable reload", which)
+				Detail(": %s", which).Command("; to start it again, run on that host: ", "roundtable reload")
 		}
 		if names := m.stoppedFeatures(); len(names) > 0 {
 			add(s.Self, strings.Join(names, ", "))

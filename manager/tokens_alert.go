@@ -28,7 +28,7 @@ func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 			t := s.State.Tokens[id]
 			if severity, verb := tokenSeverity(t, s.Now); severity != "" {
 				alerts.Add(alertTokenExpires, "the token %s is in use, and %s at %s", t.Name, verb, wire.FormatMillis(t.Expires)).
-					Detail(": issue a new token to its clients, then run: roundtable token revoke %s", id).
+					Command(": issue a new token to its clients, then run: ", "roundtable token revoke %s", id).
 					Member(s.Self).Subject(id).Severity(severity).Shared()
 			}
 		}

@@ -62,6 +62,8 @@ type Draft struct {
 	planned   bool
 	shared    bool
 	onHost    bool // the hint must be run on the affected member's host
+
+	beforeCommand string // see Command
 }
 
 // Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".
@@ -108,6 +110,14 @@ func (d *Draft) SinceAbout(ms int64) *Draft {
 // Hint replaces the type's hint.
 func (d *Draft) Hint(format string, args ...any) *Draft {
 	d.alert.Hint = fmt.Sprintf(format, args...)
+	return d
+}
+
+// Command ends the alert's text with a command that is not safe to run without reading. before introduces it, and begins
+// with a separator. Only a hint and such a command are adapted to select the cluster.
+func (d *Draft) Command(before, format string, args ...any) *Draft {
+	d.beforeCommand = before
+	d.alert.Command = fmt.Sprintf(format, args...)
 	return d
 }
 

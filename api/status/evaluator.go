@@ -99,7 +99,7 @@ func (e *Evaluator) nameCluster(a *wire.Alert, self string) {
 		}
 		return args + e.flag
 	}
-	a.Hint, a.Text = hint.EditCommands(a.Hint, withFlag), hint.EditCommands(a.Text, withFlag)
+	*a = alert.MapCommands(*a, func(command string) string { return hint.EditCommands(command, withFlag) })
 	const cleosDefault = "127.0.0.1:8888"
 	if args, ok := strings.CutPrefix(a.Hint, "cleos "); ok && e.nodeAPI != "" && e.nodeAPI != cleosDefault {
 		a.Hint = "cleos -u " + hint.Quote("http://"+e.nodeAPI) + " " + args

@@ -97,3 +97,27 @@ func TestOnlyAHintForThisHostNamesItsHome(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyOurOwnCommandsNameTheCluster(t *testing.T) {
+	const quoted = "try: roundtable handoff m9"
+	f := newFixture(t)
+	e, err := NewEvaluator(func() *Snapshot { return &f.Snapshot }, Rule{Check: func(_ *Snapshot, alerts *Alerts) {
+		alerts.Add("quotes", "a job failed").Detail(": %s", quoted).Hint("roundtable job logs j")
+		alerts.Add("advises", "a job failed").Command("; then: ", "roundtable job run j").Detail(": %s", quoted)
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e.NameCluster(" --home /a", "")
+	list := e.Alerts()
+	if len(list) != 2 {
+		t.Fatalf("got %+v, want two alerts", list)
+	}
+	if a := list[0]; a.Text != "a job failed: "+quoted || a.Hint != "roundtable job logs j --home /a" {
+		t.Errorf("got %+v, want the flag only in the hint", a)
+	}
+	const command = "roundtable job run j --home /a"
+	if a := list[1]; a.Text != "a job failed: "+quoted+"; then: "+command || a.Command != command {
+		t.Errorf("got %+v, want the flag only in our command", a)
+	}
+}

@@ -25,14 +25,15 @@ import (
 var safeHints = map[string]string{ // a pattern of the whole command, by reason
 	"it only reads": `roundtable (status|lease|members( add --help)?|raft --all|round|doctor|config check|` +
 		`config get overlay|history( --kind \w+)?|logs MEMBER --level error|cluster-version|operations %\w|` +
-		`(backup|job|token) list|(backup|job|plan) show %s|reader status)`,
+		`(backup|job|token) list|(backup|job|plan) show %s|job (logs|items) %s|reader status)`,
 	"it touches no node and no lease": `roundtable (notify test|backup check|certificate renew|members promote %s)|` +
 		`cleos push action eosio regfinkey .*`,
 	"the cluster refuses or asks if no other node can cover": `roundtable (rollout( --wait)?|plan run %s|` +
 		`restart (%s|--rolling) --wait|backup verify |backup create --kind %s --repository %s --wait)`,
 	"it says what it replaces, and asks": `roundtable (backup restore (latest|--snapshot FILE) --member %s --wait|` +
 		`cluster-version finalize)`,
-	"it is no hint, and follows its condition in a text":       `roundtable home export \| ssh %s roundtable home import`,
+	"it is no hint, and follows its condition in a text": `roundtable (home export \| ssh %s roundtable home import|` +
+		`backup rm %s|recover|config set slots=%d)`,
 	"it is refused until the operator has stopped the manager": `roundtable recover --lost %s`,
 	"it is refused until the operator has filled it in":        `roundtable config set chain_id=ID`,
 	"it is offered only while nobody can sign":                 `timedatectl set-ntp true|roundtable leader transfer`,

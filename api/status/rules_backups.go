@@ -37,8 +37,8 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 		for _, id := range b.Damaged {
 			alerts.Add(wire.AlertBackupDamaged, "backup %s in repository %s is damaged", id, b.Repository).
 				Detail(": %s; it cannot be restored", s.State.Backups[id].Fault).
-				Detail("; create a new backup: %s; then remove this one: roundtable backup rm %s", create, id).
-				Subject(id).Hint("roundtable backup show %s", id)
+				Command("; create a new backup, then remove this one: ", "roundtable backup rm %s", id).
+				Subject(id).Hint("%s", create)
 		}
 		if b.Failed == "" {
 			continue
@@ -55,7 +55,7 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 		o, _ := s.State.Operation(b.failedOperation)
 		alerts.Add(wire.AlertBackupFailed, "the newest %s in repository %s failed", noun, b.Repository).
 			Detail(": %s; %s", cmp.Or(b.Fault, "the reason is unknown"), lastGood).
-			Detail("; once that is fixed, run: %s", create).
+			Command("; once that is fixed, run: ", "%s", create).
 			Subject(b.Kind+" in "+b.Repository).Since(o.Ended).Hint("roundtable operations %s", b.Operation)
 	}
 	return reported

@@ -79,13 +79,13 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 		switch {
 		case s.hasFailedConfigOnDisk(id):
 			d := alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id)
-			const advice = "correct that member's node.config_template or the overlay, " +
-				"or if the cause was elsewhere, try it again: roundtable rollout"
+			separator := ": "
 			if o, ok := s.State.Operation(rollout.Operation); ok && failed(o) && o.Summary() != "" {
-				d.Detail(": %s; %s", o.Summary(), advice).Member(id)
-			} else {
-				d.Detail(": %s", advice).Member(id)
+				d.Detail(": %s", o.Summary())
+				separator = "; "
 			}
+			d.Detail("%scorrect that member's node.config_template or the overlay", separator).
+				Command(", or if the cause was elsewhere, try it again: ", "roundtable rollout").Member(id)
 		case !runs.Auto || s.Now.Before(postponed):
 			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).Member(id)
 			if runs.Auto {

@@ -62,7 +62,7 @@ func (s *Snapshot) addSignedWithoutQuorum(alerts *Alerts) {
 func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 	d := alerts.Add(wire.AlertNoLeader, "quorum lost")
 	s.describeVoters(d)
-	d.Detail("; only if the majority is lost for good: roundtable recover")
+	d.Command("; only if the majority is lost for good: ", "roundtable recover")
 }
 
 // describeVoters names the voters that this member can reach, and how many of the others must come back.

@@ -56,7 +56,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 				farthest, rtt.Milliseconds(), s.Heartbeat, s.Elections).
 			Detail(". Set raft.heartbeat and raft.election to %s and lease.slots to %d in config.toml of every member",
 				heartbeat, slots).
-			Detail(", reload each member, then run: roundtable config set slots=%d", slots)
+			Command(", reload each member, then run: ", "roundtable config set slots=%d", slots)
 	case flapping:
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)

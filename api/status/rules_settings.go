@@ -28,10 +28,10 @@ func (s *Snapshot) checkSharedSettings(alerts *Alerts) {
 		case !s.Peers[d.Member].Alive:
 			draft.Detail("; copy the settings to it when it is back, or remove it")
 		case len(d.Differs) > 0 || !s.Peers[source].Alive:
-			draft.Detail("; unless its settings are the intended ones, copy from a host with the correct settings: %s",
-				copyLine)
+			draft.Command("; unless its settings are the intended ones, copy from a host with the correct settings: ",
+				"%s", copyLine)
 		default:
-			draft.Detail("; copy them from the host of %s: %s", source, copyLine)
+			draft.Command("; copy them from the host of "+source+": ", "%s", copyLine)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (s *Snapshot) checkGates(alerts *Alerts) {
 				reason = "another node has signed with our key, so stop that node first; " + reason
 			}
 			alerts.Add(wire.AlertGateSealed, "the gate of member %s is closed until it is restarted", id).
-				Detail(": %s; once that is fixed, run on its host: roundtable reload", reason).Member(id)
+				Detail(": %s", reason).Command("; once that is fixed, run on its host: ", "roundtable reload").Member(id)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/internal/feature/alert"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/hint"
 )
@@ -113,7 +114,7 @@ func (n clusterSelector) rewriteClause(clause string) string {
 
 func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
 	for i, a := range alerts {
-		alerts[i].Text, alerts[i].Hint = n.rewriteAlertText(a.Member, a.Text), n.rewriteAlertText(a.Member, a.Hint)
+		alerts[i] = alert.MapCommands(a, func(command string) string { return n.rewriteAlertText(a.Member, command) })
 	}
 	return alerts
 }

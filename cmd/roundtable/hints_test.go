@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/internal/feature/alert"
 	"roundtable/test/files"
@@ -150,5 +151,15 @@ func TestDoctorsFixForAnotherHostGetsNoHome(t *testing.T) {
 		if n.rewriteFixes(checks); checks[0].Fix != want {
 			t.Errorf("other member %q: got %q, want %q", member, checks[0].Fix, want)
 		}
+	}
+}
+
+func TestACommandThatAnAlertQuotesIsNotRewritten(t *testing.T) {
+	n := clusterSelector{flag: "context", flagArgs: " --context far", root: rootCommand()}
+	const sentences = "job j is failing: try: roundtable handoff m9; then: "
+	const command = "roundtable job run j"
+	got := n.rewriteAlerts([]wire.Alert{{Text: sentences + command + " --home /a", Command: command + " --home /a"}})
+	if want := sentences + command + " --context far"; got[0].Text != want {
+		t.Errorf("got %q, want %q", got[0].Text, want)
 	}
 }

@@ -63,6 +63,9 @@ func (j job) checkFailures() {
 	}
 	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).
 		Detail("%s", reasonSuffix(reason)).SinceAbout(since)
+	if j.Spec.Kind == fsm.JobCommand {
+		d.Hint("roundtable job logs %s", j.Spec.ID)
+	}
 	if j.Failures > 1 {
 		d.Detail("; %d runs have failed", j.Failures)
 	}
@@ -97,7 +100,7 @@ func (j job) isUnresolved() bool {
 }
 
 func (j job) askToSettle(d *status.Draft) {
-	d.Detail("; look for it on the chain, then answer with --done or --not-done: roundtable job settle %s", j.Spec.ID)
+	d.Command("; look for it on the chain, then answer with --done or --not-done: ", "roundtable job settle %s", j.Spec.ID)
 }
 
 func (j job) checkInDoubt() {

@@ -88,7 +88,7 @@ func (r reader) checkSettings() {
 	case wire.AdviceNoConsole:
 		r.add(wire.AlertReaderSetting, "the node of reader %s cannot pass a block").
 			Detail(": a contract has printed more than nodeos can write to the deep-mind log").
-			Detail("; set console = false under [reader] in its config.toml, and run roundtable reload there")
+			Command("; set console = false under [reader] in its config.toml, and run there: ", "roundtable reload")
 	case wire.AdviceOneBlocks:
 		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
 			Detail(": a relayer that misses blocks for too long stops permanently").

@@ -74,7 +74,7 @@ func TestRule(t *testing.T) {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceNoConsole}, 0,
 			"warning reader_setting: the node of reader r1 cannot pass a block: " +
 				"a contract has printed more than nodeos can write to the deep-mind log; " +
-				"set console = false under [reader] in its config.toml, and run roundtable reload there",
+				"set console = false under [reader] in its config.toml, and run there: roundtable reload",
 		},
 		"a relayer": {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceOneBlocks}, 0,
