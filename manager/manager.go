@@ -302,6 +302,7 @@ func (m *manager) openControl(context.Context) (err error) {
 			NoProducer: c.Cluster.NoProducer,
 		},
 		AwaitTakeover: c.Cluster.AwaitTakeover,
+		ChainMayExist: !c.DemoChain,
 		Jumped:        func() bool { return check() != 0 },
 		Last:          lastSettings(c.Manager.Home, m.log),
 		Keep:          func(s control.Settings) error { return saveSettings(c.Manager.Home, s) },

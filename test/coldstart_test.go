@@ -42,7 +42,11 @@ func TestColdStartKeepsTheNewestBlocks(t *testing.T) {
 				}
 				return []string{"--sim-slow-start", "6s"}
 			})
-			b.Up()
+			if foundAgain {
+				b.UpAsNewCluster()
+			} else {
+				b.Up()
+			}
 			box.AwaitSlot(b.First + 4)
 			b.CheckSlots(true)
 		})

@@ -49,9 +49,9 @@ type Config struct {
 	Offer func() *offer.Offer
 	// AwaitTakeover makes a cluster founded by this member wait for TakeOver, even if it begins the chain.
 	AwaitTakeover bool
-	// DemoChain says that the chain was made for this cluster, which therefore starts without TakeOver even if other
-	// producers have begun the chain.
-	DemoChain bool
+	// ChainMayExist makes the first lease wait for TakeOver unless this cluster begins the chain. It is false only for a
+	// demo chain, which was made for this cluster, although other producers may have begun it.
+	ChainMayExist bool
 	// Outside returns what external chain APIs report. It may be nil, and must not block.
 	Outside func() health.Outside
 	// Finalizer activates another finalizer key; nil if the operator configured no permission for that.
@@ -93,7 +93,7 @@ type Manager struct {
 	service         func() (health.Service, string)
 	offer           func() *offer.Offer
 	awaitTakeover   bool
-	demoChain       bool
+	chainMayExist   bool
 	outside         func() health.Outside
 	now             func() time.Time
 	log             *slog.Logger
@@ -164,7 +164,7 @@ func NewManager(c Config) *Manager {
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, notifications: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
 		last: c.Last, keepSettings: c.Keep, problems: c.Problems, heartbeat: c.Heartbeat, reader: c.Reader, outside: c.Outside,
 		reach: c.Reach, stability: c.Stability, service: c.Service, offer: c.Offer, awaitTakeover: c.AwaitTakeover,
-		demoChain: c.DemoChain, extensions: meter.NewHistogram(meter.Commits),
+		chainMayExist: c.ChainMayExist, extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()
 	m.watch = &doubleSignWatcher{Manager: m}

@@ -17,7 +17,7 @@ import (
 // The account may also produce outside this cluster: on the node that the cluster replaces, or on one that was started
 // while all members were down. Each member reports the newest block on its chain that our producers signed outside any
 // lease. The leader grants no lease until a whole round has passed without such a block, or an operator confirms that
-// the other node is stopped (TakeOver).
+// the other node is stopped (TakeOver). A cluster that has never signed always needs the operator (lease_first.go).
 
 const (
 	// defaultRoundSlots is the assumed round length if the schedule is unknown.
@@ -52,6 +52,9 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 		return nil
 	}
 	until := b.block.Slot + roundSlots(n.Schedule) + countDelaySlots
+	if s.Yielded == nil && neverSigned(s, m.cluster.Peers()) {
+		until = b.block.Slot + maxRoundSlots // the leader must learn of an older block too
+	}
 	if m.slotNow() > until {
 		return nil
 	}
@@ -68,6 +71,9 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	}
 	if len(s.Cluster.Producers) == 0 { // no blocks to look for
 		return "it does not know the producer account yet"
+	}
+	if m.mayJoinExistingChain(s, n) {
+		return "its node is at block 1, but has p2p peers outside of the cluster, whose chain may be longer"
 	}
 	if now < m.started+peerConnectSlots && hasNoOutsidePeers(s, n) {
 		return "its node has no p2p peer outside of the cluster yet"
@@ -112,8 +118,12 @@ func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) strin
 		return ""
 	}
 	stamp := func(slot chain.Slot) string { return time.UnixMilli(slot.UnixMilli()).UTC().Format("15:04:05") }
-	return fmt.Sprintf("another node produces for %s since %s: its newest block is %d at %s UTC; stop the other node first, then: roundtable takeover "+
-		"(or wait until %s, a whole round without such a block)", f.Producer, stamp(f.Since), f.Num, stamp(f.Slot), stamp(f.Until))
+	text := fmt.Sprintf("another node produces for %s since %s: its newest block is %d at %s UTC; "+
+		"stop the other node first, then: roundtable takeover", f.Producer, stamp(f.Since), f.Num, stamp(f.Slot))
+	if neverSigned(s, peers) {
+		return text
+	}
+	return fmt.Sprintf("%s (or wait until %s, a whole round without such a block)", text, stamp(f.Until))
 }
 
 // SignedElsewhere returns the block that Elsewhere describes, if any.

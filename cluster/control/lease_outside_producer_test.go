@@ -144,6 +144,8 @@ func TestMemberWaitsUntilItKnowsTheLastRound(t *testing.T) {
 // TestReportOfAnOutsideProducer follows a member that first sees the other node's blocks and then those of a lease.
 func TestReportOfAnOutsideProducer(t *testing.T) {
 	s, peers := withOutsideProducer()
+	s.Lease = fsm.Lease{Epoch: 1, Holder: "a", First: 36, Last: 47, Released: true}
+	s.LastBlock = blockOf(47)
 	m := newMachine(t, newGroup(s, peers), "b", incB)
 	m.node.view.Schedule = threeProducers
 	m.Saw(chain.Block{Slot: 1, Num: 1}, "us") // the first block of a chain has no signer

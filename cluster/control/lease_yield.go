@@ -48,7 +48,7 @@ func Away(s *fsm.State) string {
 		return ""
 	}
 	if s.Lease.Epoch == 0 {
-		return "the cluster has not begun to produce; stop any other node that signs for you, then: roundtable takeover"
+		return notBegunReason
 	}
 	return fmt.Sprintf("production is with a node outside of this cluster since %s; to take it back, stop that node first, then: roundtable takeover", chain.UTC(s.Yielded.From.UnixMilli()))
 }

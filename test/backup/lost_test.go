@@ -34,7 +34,7 @@ func TestLostCatalogue(t *testing.T) {
 		box.Must(t, os.RemoveAll(filepath.Join(m.Home, "raft")))
 	}
 	box.Must(t, manager.PermitFounding(b.Members[0].Home))
-	b.up()
+	b.UpAsNewCluster()
 	if list := b.catalogue(""); len(list) > 0 {
 		t.Fatalf("the new cluster knows %d backups", len(list))
 	}

@@ -27,6 +27,18 @@ var _ = register(
 		world: "a node that has just started has seen no outside block, and gets the lease",
 	},
 	mutant{
+		name: "leader: a new cluster stops waiting after a round", guard: outsideWait, file: "cluster/control/lease_first.go",
+		edits: []string{"seen && neverSigned(s, in.peers) {", "seen && false {"},
+		pkg:   "cluster/control", by: []string{"TestOnlyATakeoverEndsTheFirstWait"},
+		world: "the old producer is restarted, and returns beside a cluster that nobody told to sign",
+	},
+	mutant{
+		name: "leader: takes every chain for a new one", guard: outsideWait, file: "cluster/control/lease_first.go",
+		edits: []string{"return peers[id].Report.Head.Num > 1", "return false"},
+		pkg:   "cluster/control", by: []string{"TestOnlyAClusterThatBeginsItsChainStartsByItself"},
+		world: "a cluster that is made while the old producer is down signs beside it later",
+	},
+	mutant{
 		name: "takeover: does not wait for the other node's next block", guard: outsideWait, file: "cluster/control/lease_outside_producer.go",
 		edits: []string{"if !seen || f.Slot+nextBlockSlots < in.now {", "if true {"},
 		pkg:   "cluster/control", by: []string{"TestTakeOver"},

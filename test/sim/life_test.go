@@ -45,7 +45,7 @@ func (w *world) start(m *member) error {
 	conf := control.Config{
 		Record: fsm.Member{ID: m.id, Incarnation: c.Incarnation, Raft: c.RaftBind, API: "http://" + m.id, P2P: m.id + ":9876", EntryVersion: fsm.EntryVersion, Fence: "gate", Started: m.clock.Now().UnixMilli()},
 		Node:   m.node, Gate: m.gate, Now: m.clock.Now, Log: logger, Jumped: func() bool { return g.checkClocks() != 0 },
-		OnFatal: c.OnFatal, MinSlots: uint64(config.Default().Raft.MinSlots()),
+		OnFatal: c.OnFatal, MinSlots: uint64(config.Default().Raft.MinSlots()), ChainMayExist: w.existingChain,
 	}
 	if w.sched.Older {
 		conf.Record.EntryVersion = 8
