@@ -22,7 +22,7 @@ No member produces while the chain has new blocks of your producer that this clu
 because two nodes would then sign the same slots. Stop the outside node, or pause its production, in
 the gap after its window. Then run this command to start producing immediately. Without the command, the
 cluster waits until a whole round of the schedule has passed without an outside block. After
-"roundtable yield" or "roundtable init --start", the command is always required.
+"roundtable yield", and in a new cluster on an existing chain, the command is always required.
 
 The prompt shows when the other node last signed and voted. If that is recent, if no member
 can tell, or after a slot was signed twice, you must type "stopped" rather than "y". --yes skips
