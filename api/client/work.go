@@ -50,7 +50,8 @@ type Worker struct {
 	Can  []string // its capabilities; it gets work from jobs that require one of them
 
 	// Do performs one attempt. Returning nil means that all work is done, up to block a.To. An error that matches
-	// ErrLater retries the work without an alarm; any other fails the attempt.
+	// ErrLater retries the work without an alarm; any other fails the attempt. The error's text is public: it reaches
+	// alerts, notifications and every reader of the cluster.
 	//
 	// Do must return soon after ctx is done, which happens when the attempt times out, Work's context is done, or the
 	// attempt is lost (cause ErrAttemptLost). The same blocks may be handed out twice, so processing them must be

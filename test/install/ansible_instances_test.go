@@ -178,7 +178,8 @@ func (s *sharedHosts) checkIsolation() {
 			"setpriv --reuid %s --regid %[2]s --init-groups wc -l ", own.unit, own.user)
 		bp1.expect(count+own.home+"/keys", "^1 ")
 		bp1.expect("! "+count+other.home+"/keys", denied)
-		bp1.expect("! roundtable job run peek --home "+own.home, denied)
+		bp1.expect("! roundtable job run peek --home "+own.home, "exit status 1")
+		bp1.expect("roundtable job logs peek --home "+own.home, denied)
 	}
 }
 

@@ -38,8 +38,8 @@ run = ["sh", "-c", "echo $$ >draft; mv draft pid; exec sleep 3600"]
 	})
 
 	c.run("job", "run", "peek")
-	logs, unconfined := c.run("job", "logs", "peek"), strings.Contains(c.run("job", "show", "peek"), "Landlock")
-	if !unconfined && (strings.Contains(logs, "could read") || strings.Count(logs, "Permission denied") != 2) {
+	logs := c.run("job", "logs", "peek")
+	if strings.Contains(logs, "could read") || strings.Count(logs, "Permission denied") != 2 {
 		t.Errorf("the command was not kept from the manager's files:\n%s", logs)
 	}
 	if items, err := c.API().JobItems(t.Context(), "peek"); err != nil || len(items) != 1 || items[0].Size != 6 {

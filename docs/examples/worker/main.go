@@ -49,7 +49,8 @@ func main() {
 func attempt(ctx context.Context, a *client.Attempt) error {
 	for num := a.From; num <= a.To; num++ {
 		if err := store(ctx, num); err != nil {
-			return fmt.Errorf("block %d: %w", num, err)
+			log.Printf("block %d: %v", num, err) // it may contain a secret, and a returned error is public
+			return fmt.Errorf("cannot store block %d; see the worker's log", num)
 		}
 		a.Report(wire.WorkReport{Cursor: num})
 	}
