@@ -25,8 +25,8 @@ type File struct {
 	Size    int64
 }
 
-// open downloads the source if it is remote, and verifies its checksum. Without a checksum, an earlier download is never
-// reused, because the URL's content may have changed.
+// open downloads the source if it is remote, and verifies its checksum. Without a checksum, an earlier download is
+// never reused, because the URL's content may have changed.
 func (t *Transfer) open(ctx context.Context) (*File, error) {
 	s := t.From
 	if s.url != nil {

@@ -66,7 +66,8 @@ func (t *Transfer) openSnapshot() (snapshotfile.File, error) {
 		return plain, err
 	}
 	err = snapshotfile.CheckFormat(plain.Head)
-	if err == nil && strings.HasSuffix(t.From.String(), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
+	hasMagic := bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic))
+	if err == nil && !hasMagic && strings.HasSuffix(t.From.String(), ".br") {
 		// Brotli has no magic number.
 		err = hint.New("it appears to be compressed with brotli", "unpack it, and use the resulting file")
 	}

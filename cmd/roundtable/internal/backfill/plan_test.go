@@ -15,7 +15,9 @@ func TestRangesMeetWithoutAHole(t *testing.T) {
 		byNumber = "https://example.com/snapshot-2024-01-01-04-eos-v6-0000250099.bin.zst?key=1"
 	)
 	snapshots := []string{byNumber, "399950=late.tar.gz", byID, "250010=same hundred.bin"}
-	want := []Range{{2, 100_099, "", "genesis.json", ""}, {100_100, 250_099, byID, "", ""}, {250_100, 399_999, byNumber, "", ""}}
+	want := []Range{
+		{2, 100_099, "", "genesis.json", ""}, {100_100, 250_099, byID, "", ""}, {250_100, 399_999, byNumber, "", ""},
+	}
 	for stop, want := range map[uint32][]Range{
 		0:       want,
 		400_000: append(slices.Clone(want), Range{400_000, 400_099, "late.tar.gz", "", ""}),
