@@ -19,6 +19,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/lib/difference"
 )
 
 // planView returns the API view of a plan, including why a due run has not started. Only the leader knows that reason.
@@ -86,20 +87,31 @@ func (b *backups) postPlan(r *Request) (Response, error) {
 	if body.Tries == omitted {
 		body.Tries = 0
 	}
-	_, exists := b.state().Plans[body.ID]
-	resp, err := b.putPlan(r, body, body, noRetry)
-	if !exists {
-		resp.Status = http.StatusCreated
-	}
-	return resp, err
-}
-
-func (b *backups) putPlan(r *Request, body any, q wire.PlanRequest, noRetry bool) (Response, error) {
-	p, err := b.parsePlan(r, q)
+	p, err := b.parsePlan(r, body)
 	if err != nil {
 		return Response{}, err
 	}
 	p.NoRetry = noRetry
+	state, err := r.CurrentState(r.Context())
+	if err != nil {
+		return Response{}, err
+	}
+	old, exists := state.Plans[p.ID]
+	if !exists {
+		resp, err := b.putPlan(r, body, p, difference.Difference{})
+		resp.Status = http.StatusCreated
+		return resp, err
+	}
+	// The default repository depends on the member that answers, so it must not move a plan's backups elsewhere.
+	p.Task.Repository = cmp.Or(p.Task.Repository, old.Task.Repository)
+	changes := difference.Between(planSettings(old), planSettings(p))
+	if err := r.ConfirmDrops("the new version of plan "+p.ID, changes); err != nil {
+		return Response{}, err
+	}
+	return b.putPlan(r, body, p, changes)
+}
+
+func (b *backups) putPlan(r *Request, body any, p fsm.Plan, changes difference.Difference) (Response, error) {
 	state, err := r.changeIdempotent(body, func(ctx context.Context) (err error) {
 		p, err = b.cfg.Operations.PutPlan(ctx, p)
 		return err
@@ -109,6 +121,7 @@ func (b *backups) putPlan(r *Request, body any, q wire.PlanRequest, noRetry bool
 	}
 	set := wire.PlanSet{
 		Index: state.Index, Plan: status.Plan(state, p), MonthlyDownload: monthlyDownload(state, p, b.cfg.Now()),
+		Difference: changes.String(),
 	}
 	return Response{Location: "/cluster/plans/" + p.ID, Body: set}, err
 }
@@ -118,7 +131,11 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
 	}
-	old, err := findPlan(b.state(), r.PathValue("id"))
+	state, err := r.CurrentState(r.Context())
+	if err != nil {
+		return Response{}, err
+	}
+	old, err := findPlan(state, r.PathValue("id"))
 	switch {
 	case err != nil:
 		return Response{}, err
@@ -126,14 +143,19 @@ func (b *backups) patchPlan(r *Request) (Response, error) {
 		return Response{}, emptyPatch(&body)
 	case body != (wire.PlanPatch{Disabled: body.Disabled}):
 		q := patchedPlan(old, body)
-		return b.putPlan(r, body, q, q.Tries == 0 && (old.NoRetry || body.Tries != nil))
+		p, err := b.parsePlan(r, q)
+		if err != nil {
+			return Response{}, err
+		}
+		p.NoRetry = q.Tries == 0 && (old.NoRetry || body.Tries != nil)
+		return b.putPlan(r, body, p, difference.Difference{})
 	}
 	if !*body.Disabled {
 		if err := checkSweepRole(r, old.Task.Unknown); err != nil {
 			return Response{}, err
 		}
 	}
-	state, err := r.changeIdempotent(body, func(ctx context.Context) error {
+	state, err = r.changeIdempotent(body, func(ctx context.Context) error {
 		return b.cfg.Operations.SetPlan(ctx, old.ID, *body.Disabled)
 	})
 	return Response{Body: wire.PlanSet{Index: state.Index, Plan: status.Plan(state, state.Plans[old.ID])}}, err

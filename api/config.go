@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -10,19 +9,18 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/difference"
 )
 
-func (s *Server) getConfig(*Request) (Response, error) { return Response{Body: s.configView()}, nil }
+func (s *Server) getConfig(r *Request) (Response, error) { return Response{Body: s.configView(r)}, nil }
 
-func (s *Server) configView() wire.ClusterConfig {
+func (s *Server) configView(r *Request) wire.ClusterConfig {
 	state := s.state()
 	c := state.Cluster
 	v := wire.ClusterConfig{
 		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...), Slots: c.Slots,
-		Maintenance: c.Maintenance, Overlay: maskKeys(c.Overlay), Pending: c.Proven != nil, Waiting: []string{},
-		TakeOver: c.TakeOver, FixedLease: c.FixedLease, Rollout: s.rolloutView(state),
+		Maintenance: c.Maintenance, Overlay: r.overlayView(c.Overlay), Pending: c.Proven != nil, Waiting: []string{},
+		TakeOver: c.TakeOver, FixedLease: c.FixedLease, Rollout: s.rolloutView(state), TemplateLists: s.cfg.Local().TemplateLists,
 	}
 	for _, id := range state.MemberIDs() {
 		if state.Homes[id].Runs.Offers != "" {
@@ -45,18 +43,6 @@ func (s *Server) rolloutView(state *fsm.State) *wire.Rollout {
 	return v
 }
 
-// privateKeys matches the key in a signature-provider, and anything else in the format of a private key.
-var privateKeys = regexp.MustCompile(`KEY:[^\s#]+|PVT_[A-Za-z0-9_]+|` + redact.WIF)
-
-func maskKeys(text string) string {
-	return privateKeys.ReplaceAllStringFunc(text, func(key string) string {
-		if strings.HasPrefix(key, "KEY:") {
-			return "KEY:***"
-		}
-		return "***"
-	})
-}
-
 func (s *Server) patchConfig(r *Request) (Response, error) {
 	var body wire.ConfigPatch
 	if err := r.Decode(&body); err != nil {
@@ -70,32 +56,32 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 			return Response{}, err
 		}
 	}
-	warning := s.overlayDropWarning(body.Overlay)
+	var changes difference.Difference
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
-		return s.changeConfig(ctx, key, fsm.PatchCluster{
+		patch := fsm.PatchCluster{
 			ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
 			TakeOver: body.TakeOver, FixedLease: body.FixedLease,
-		})
-	})
-	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView(), Warning: warning}}, err
-}
-
-// overlayDropWarning warns about list entries, such as actor-blacklist lines, that a new overlay (the config.ini lines
-// shared by all nodes) would drop from the current one or from the local node.
-func (s *Server) overlayDropWarning(overlay *string) string {
-	if overlay == nil {
-		return ""
-	}
-	var parts []string
-	if lines := nodeargs.MissingEntries(s.state().Cluster.Overlay, *overlay); len(lines) > 0 {
-		parts = append(parts, "from the previous overlay: "+strings.Join(lines, ", "))
-	}
-	if s.cfg.Dropped != nil {
-		if lines := s.cfg.Dropped(*overlay); len(lines) > 0 {
-			parts = append(parts, "on "+s.cfg.Self+": "+strings.Join(lines, ", "))
 		}
-	}
-	return format.Prefixed("an overlay replaces whole lists, so these lines are dropped ", strings.Join(parts, "; "))
+		if patch.Overlay == nil {
+			return s.changeConfig(ctx, key, patch)
+		}
+		state, err := r.CurrentState(ctx)
+		if err != nil {
+			return 0, err
+		}
+		changes = r.overlayDifference(state, *patch.Overlay)
+		if err := r.ConfirmDrops("the new overlay", changes); err != nil {
+			return 0, err
+		}
+		replaces := new(state.Cluster.Overlaid)
+		if state.Understood(fsm.PatchCluster{ReplacesOverlay: replaces}) == nil {
+			patch.ReplacesOverlay = replaces
+		}
+		return s.changeConfig(ctx, key, patch)
+	})
+	set := wire.ConfigSet{Index: index, Config: s.configView(r), Difference: changes.String()}
+	set.Warning = format.Prefixed("these lines were dropped: ", strings.Join(changes.Dropped, "; "))
+	return Response{Body: set}, err
 }
 
 // changeConfig proposes a patch. It omits FixedLease if that setting stays off, because older versions cannot read a
@@ -116,23 +102,4 @@ func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCl
 		return s.state().Index, nil
 	}
 	return s.cfg.Control.Change(ctx, patch, key)
-}
-
-// checkOverlay refuses lines that would prevent nodeos from starting, and private keys, which must never enter the raft
-// log.
-func (s *Server) checkOverlay(lines string) error {
-	switch {
-	case len(lines) > fsm.MaxOverlay:
-		return badInput("settings for a single member belong in its template",
-			`"overlay" has %d bytes; the limit is %d`, len(lines), fsm.MaxOverlay)
-	case strings.ContainsFunc(lines, func(r rune) bool { return (r < ' ' && r != '\n' && r != '\t') || r == 0x7f }):
-		return badInput("lines of config.ini, separated by plain newlines", `"overlay" has control characters`)
-	case privateKeys.MatchString(lines):
-		return conflict(fsm.ErrConfig.Rule, "the overlay holds a private key",
-			"all members share the overlay, and two nodes must not share a key: "+
-				"put a member's key in its own template, and the producer's key in the signer")
-	case s.cfg.Overlay != nil:
-		return s.cfg.Overlay(lines)
-	}
-	return nil
 }

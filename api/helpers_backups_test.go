@@ -65,7 +65,6 @@ func (w *world) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error) {
 	} else {
 		p.Due = now.Add(cmp.Or(time.Duration(p.Every)*time.Millisecond, time.Hour)).UnixMilli()
 	}
-	p.Task.Limit = cmp.Or(p.Task.Limit, int64(6*time.Hour/time.Millisecond))
 	p.Task.Repository = cmp.Or(p.Task.Repository, "default")
 	_, err := w.Change(ctx, fsm.PutPlan{Plan: p}, "")
 	return p, err

@@ -11,6 +11,8 @@ import (
 type Local struct {
 	Node *LocalNode // nil for a witness
 	Gate *LocalGate // nil for a witness, a reader, or a node that is kept from signing only by pausing it
+
+	TemplateLists []string // see wire.ClusterConfig
 }
 
 // LocalNode is the state of the node. Counts are since this manager started.

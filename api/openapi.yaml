@@ -825,9 +825,9 @@ paths:
       x-role: operate
       summary: Create or replace a plan
       description: |
-        Each run starts once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its past runs. `unknown`
+        Each run starts once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its past runs, and its repository if none is given. `unknown`
         requires `admin`.
-      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}, {$ref: "#/components/parameters/confirm"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/PlanRequest"}}}}
       responses:
         "200": {description: Replaced, content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}}
@@ -918,6 +918,7 @@ paths:
         node does not answer, cannot check them and refuses with 503 `job.unchecked`.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
+        - {$ref: "#/components/parameters/confirm"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/JobRequest"}}}}
       responses:
         "201": {description: "The stored job", content: {application/json: {schema: {$ref: "#/components/schemas/JobSet"}}}}
@@ -1287,7 +1288,7 @@ paths:
       summary: Update the shared configuration
       description: |
         A rollout applies `overlay` and reverts it if a node fails. Lines that are invalid or contain a key return 409 `config.invalid`.
-      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}, {$ref: "#/components/parameters/confirm"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigRequest"}}}}
       responses:
         "200": {description: The updated configuration, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigSet"}}}}
@@ -1519,6 +1520,7 @@ components:
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
     acceptDowntime: {name: accept_downtime, in: query, description: "`true` allows stopping a node that no other node can cover for; the default on a relay", schema: {type: string, enum: ["true", "false"]}}
     acceptHistoryLoss: {name: accept_history_loss, in: query, description: "`true` allows a backup that shortens the node's block log or state history", schema: {type: string, enum: ["true", "false"]}}
+    confirm: {name: confirm, in: query, description: "Lets a replacement drop settings: the `confirm` of the 409 `drops_settings` that listed them, or `yes` for any", schema: {type: string}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
     Completed:
@@ -1558,10 +1560,11 @@ components:
           description: |
             A stable identifier. Either a cluster rule such as `handoff.unfit`, or one of `bad_input`, `bad_request`,
             `not_implemented`, `removed`, `wrong_type`, `too_large`, `too_slow`, `unauthenticated`, `forbidden`,
-            `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`, `shown_before`,
+            `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`, `shown_before`, `drops_settings`,
             `no_leader`, `lagging`, `stalled`, `unknown_outcome`, `starting`, `closing`, `timeout`, `internal`.
         message: {type: string, description: What is wrong}
         hint: {type: string, description: What to do about it}
+        confirm: {type: string, description: "With `drops_settings`: the value of `?confirm=` that allows exactly the listed difference"}
 
     Overview:
       type: object
@@ -2090,6 +2093,7 @@ components:
         monthly_download: {type: integer, format: int64, description: "Estimated bytes that a verify plan reads in 30 days; omitted: unknown"}
         index: {type: integer, format: int64}
         plan: {$ref: "#/components/schemas/Plan"}
+        difference: {type: string, description: "A line for each setting that a replacement has dropped, changed or added"}
     JobList:
       type: object
       required: [jobs, refused]
@@ -2286,6 +2290,7 @@ components:
         index: {type: integer, format: int64}
         job: {$ref: "#/components/schemas/Job"}
         warning: {type: string, description: "Set if the chain refuses the job's action now, for a possibly temporary reason"}
+        difference: {type: string, description: "A line for each setting that a replacement has dropped, changed or added"}
     SettleRequest:
       type: object
       additionalProperties: false
@@ -2874,7 +2879,8 @@ components:
         slots: {type: integer, format: int64, description: "The limit of the reserve, or the length of a fixed lease"}
         fixed_lease: {type: boolean, description: "The lease always reaches `slots` ahead, so a crash of the holder costs about that many slots"}
         maintenance: {type: boolean}
-        overlay: {type: string, description: config.ini lines that override every node's template; private keys are masked}
+        overlay: {type: string, description: config.ini lines that override every node's template; below `admin` only harmless values and no comments}
+        template_lists: {type: array, items: {type: string}, description: "The entries of lists in the answering member's template that an overlay could replace; omitted: unknown"}
         pending: {type: boolean, description: An overlay rollout is due or running}
         waiting: {type: array, items: {type: string}, description: Members awaiting a configuration rollout}
         take_over: {type: boolean, description: "After a rollout, the last member restarted takes over, unless production moved in the last 5 s"}
@@ -2907,7 +2913,8 @@ components:
       properties:
         index: {type: integer, format: int64}
         config: {$ref: "#/components/schemas/ClusterConfig"}
-        warning: {type: string, description: "Names the entries of lists that a new overlay drops"}
+        warning: {type: string, description: "Names the lines that a new overlay has dropped"}
+        difference: {type: string, description: "A line for each setting that a replacement has dropped, changed or added"}
     MemberRequest:
       type: object
       additionalProperties: false

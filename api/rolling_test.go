@@ -436,7 +436,7 @@ func TestOverlayIsValidatedAndMasked(t *testing.T) {
 	if want := "# first line***"; c.Overlay != want {
 		t.Errorf("got overlay %q, want %q", c.Overlay, want)
 	}
-	call(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":""}`, &set)
+	call(t, srv, http.MethodPatch, "/cluster/config?confirm=yes", `{"overlay":""}`, &set)
 	if set.Config.Overlay != "" || set.Config.Pending || !set.Config.TakeOver {
 		t.Errorf("%+v", set)
 	}

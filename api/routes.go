@@ -20,7 +20,7 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/timeline", wire.Read, s.getTimeline, "limit"),
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
 		get("/cluster/config", wire.Read, s.getConfig),
-		patch("/cluster/config", wire.Admin, s.patchConfig),
+		patch("/cluster/config", wire.Admin, s.patchConfig, ConfirmParameter),
 		post("/cluster/maintenance", wire.Operate, s.postMaintenance),
 		get("/cluster/version", wire.Read, s.getClusterVersion),
 		postWithoutBody("/cluster/version/finalize", wire.Admin, s.postFinalize),
@@ -81,8 +81,8 @@ func postWithoutBody(path string, role wire.Role, h Handler, query ...string) Ro
 	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Handle: h}
 }
 
-func patch(path string, role wire.Role, h Handler) Route {
-	return Route{Method: http.MethodPatch, Path: path, Role: role, Body: true, Handle: h}
+func patch(path string, role wire.Role, h Handler, query ...string) Route {
+	return Route{Method: http.MethodPatch, Path: path, Role: role, Query: query, Body: true, Handle: h}
 }
 
 func del(path string, role wire.Role, h Handler) Route {

@@ -93,6 +93,9 @@ type PatchCluster struct {
 	ChainID *string `json:"chain_id,omitempty"`
 	// Any non-nil FixedLease, even false, requires version 6.
 	FixedLease *bool `json:"fixed_lease,omitempty"`
+	// ReplacesOverlay is the revision (Cluster.Overlaid) with which the proposer has compared Overlay. A later one may
+	// have lines that nobody agreed to drop, so the patch is then refused. Since version 13.
+	ReplacesOverlay *uint64 `json:"replaces_overlay,omitempty"`
 }
 
 func (c SetCluster) minVersion() uint32 {
@@ -108,7 +111,7 @@ func (c SetCluster) hasPatchOnlyFields() bool {
 
 func (c PatchCluster) minVersion() uint32 {
 	return max(versionIf(3, c.Overlay != nil || c.TakeOver != nil), versionIf(5, c.Until != 0),
-		versionIf(6, c.ChainID != nil || c.FixedLease != nil))
+		versionIf(6, c.ChainID != nil || c.FixedLease != nil), versionIf(13, c.ReplacesOverlay != nil))
 }
 
 func (PatchCluster) Kind() string { return "cluster.patch" }
@@ -153,6 +156,10 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 	}
 	if err := checkMaintenanceEnd(e, c.Maintenance, c.Until); err != nil {
 		return err
+	}
+	if c.ReplacesOverlay != nil && *c.ReplacesOverlay != s.Cluster.Overlaid {
+		return ErrConfig.with("the overlay was changed in the meantime").
+			withHint("nothing was changed; read it again: roundtable config get overlay")
 	}
 	if c.ChainID != nil {
 		if err := s.changeChain(e, *c.ChainID); err != nil {

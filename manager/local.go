@@ -94,6 +94,7 @@ func (l *local) status() api.Local {
 			DB: api.LocalDB{Size: v.DB.Size, Used: v.DB.Used, Free: v.DB.Free, Reclaimable: v.DB.Reclaimable},
 		},
 	}
+	status.TemplateLists = l.update.TemplateLists()
 	status.Node.SnapshotAge = l.backup.LocalSnapshots().Age(time.Now()).Seconds()
 	if l.Gate != nil {
 		g := l.Gate.Metrics()

@@ -10,10 +10,6 @@ import (
 // Layer is a part of a config.ini; Name identifies it in messages.
 type Layer struct{ Name, Text string }
 
-// accumulatingKeys lists the repeatable settings that accumulate across layers instead of being replaced, because
-// different people contribute values to them.
-var accumulatingKeys = []string{"plugin", "p2p-peer-address", "signature-provider"}
-
 // Lay merges layers of a config.ini: a later layer replaces all earlier settings with the same key, except plugin,
 // p2p-peer-address and signature-provider, which accumulate. Comments are dropped. A *ConfigError names the layer.
 func Lay(layers ...Layer) (string, error) {
@@ -24,11 +20,11 @@ func Lay(layers ...Layer) (string, error) {
 			return "", &ConfigError{Key: l.Name, Text: errors.Unwrap(err).Error()}
 		}
 		all = slices.DeleteFunc(all, func(s Setting) bool {
-			return !slices.Contains(accumulatingKeys, s.Key) &&
+			return !nodeargs.Accumulates(s.Key) &&
 				slices.ContainsFunc(overrides, func(o Setting) bool { return o.Key == s.Key })
 		})
 		for _, s := range overrides {
-			if !slices.Contains(accumulatingKeys, s.Key) || !slices.Contains(all, s) {
+			if !nodeargs.Accumulates(s.Key) || !slices.Contains(all, s) {
 				all = append(all, s)
 			}
 		}

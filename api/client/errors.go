@@ -39,6 +39,7 @@ type Error struct {
 	Hint      string // what the operator can do about it
 	Operation string // the operation that was started and failed, for a request with ?wait=
 	Body      []byte // as received
+	Confirm   string // set if the request would drop settings: see Confirm
 }
 
 // Error returns the message and the code.

@@ -48,6 +48,7 @@ func (r *Response) apiError() *Error {
 		e.Code = body.Error.Code
 		e.Message = body.Error.Message
 		e.Hint = body.Error.Hint
+		e.Confirm = body.Error.Confirm
 		e.Operation = body.Operation
 	}
 	return e

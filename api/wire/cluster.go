@@ -83,12 +83,16 @@ type ClusterConfig struct {
 	Slots       uint64   `json:"slots"`       // the maximum Reserve, or the length of a fixed lease
 	FixedLease  bool     `json:"fixed_lease"` // the lease always extends Slots slots ahead
 	Maintenance bool     `json:"maintenance"`
-	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
+	Overlay     string   `json:"overlay"`   // config.ini lines for every node; below admin, only harmless values
 	Pending     bool     `json:"pending"`   // Overlay is not yet rolled out to all nodes
 	Waiting     []string `json:"waiting"`   // members whose node needs a rollout
 	TakeOver    bool     `json:"take_over"` // after a rollout, the member restarted last takes over production
 
 	Rollout *Rollout `json:"rollout,omitempty"` // omitted by older managers
+
+	// TemplateLists has the lines in the answering member's template that an overlay with the same option would replace,
+	// such as those of actor-blacklist. It is nil if they are unknown.
+	TemplateLists []string `json:"template_lists,omitzero"`
 }
 
 // Rollout shows whether the nodes run their intended configurations.
@@ -117,7 +121,9 @@ type ConfigPatch struct {
 type ConfigSet struct {
 	Index   uint64        `json:"index"`
 	Config  ClusterConfig `json:"config"`
-	Warning string        `json:"warning,omitempty"` // names the list-option values that the new overlay removes
+	Warning string        `json:"warning,omitempty"` // names the lines that the new overlay has dropped
+
+	Difference string `json:"difference,omitempty"` // what the new overlay has dropped, changed and added, a line for each
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.

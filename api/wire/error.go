@@ -7,7 +7,13 @@ type Error struct {
 	Message   string `json:"message"`
 	Hint      string `json:"hint,omitempty"`
 	Operation string `json:"-"` // id of the operation that failed, if any; sent in ErrorBody
+
+	// Confirm is set with CodeDropsSettings. As the query parameter "confirm", it allows the drops that Message lists.
+	Confirm string `json:"confirm,omitempty"`
 }
+
+// ConfirmAny, in place of an Error.Confirm, lets a request drop any settings.
+const ConfirmAny = "yes"
 
 // Error returns the message.
 func (e *Error) Error() string { return e.Message }
@@ -24,6 +30,7 @@ const (
 	CodeBadRequest        = "bad_request"
 	CodeClosing           = "closing"
 	CodeCrossOrigin       = "cross_origin"
+	CodeDropsSettings     = "drops_settings"
 	CodeForbidden         = "forbidden"
 	CodeInternal          = "internal"
 	CodeJoinHost          = "join.host"

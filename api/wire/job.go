@@ -216,6 +216,8 @@ type JobSet struct {
 	Job   Job    `json:"job"`
 	// Warning is set if the chain currently rejects the job's action for a reason that may be temporary.
 	Warning string `json:"warning,omitempty"`
+	// Difference has a line for each setting that was dropped, changed or added, if a job was replaced.
+	Difference string `json:"difference,omitempty"`
 }
 
 // SettleRequest is the body of POST /cluster/jobs/:id/settle.

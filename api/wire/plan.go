@@ -100,4 +100,6 @@ type PlanSet struct {
 	Plan  Plan   `json:"plan"`
 	// MonthlyDownload is an estimate of the bytes that a verify plan reads in 30 days; omitted if unknown.
 	MonthlyDownload int64 `json:"monthly_download,omitempty"`
+	// Difference has a line for each setting that was dropped, changed or added, if a whole plan was replaced.
+	Difference string `json:"difference,omitempty"`
 }

@@ -21,11 +21,11 @@ func bindWithDowntime[R any](
 	return func(ctx context.Context, opts ...client.Option) (wire.Started, error) {
 		started, err := send(ctx, *req, opts...)
 		refusal, refused := errors.AsType[*client.Error](err)
-		if !refused || refusal.Code != downtime.ErrUnconfirmed.Rule || (!con.yes && term.Columns(con.stdin) == 0) {
+		if !refused || refusal.Code != downtime.ErrUnconfirmed.Rule || !con.canConfirm() {
 			return started, err
 		}
 		con.err.Line("%s", refusal.Message)
-		if err := confirmDowntime(ctx, con); err != nil {
+		if err := confirmOrCancel(ctx, con, "stop that node"); err != nil {
 			return started, err
 		}
 		*accept = true
@@ -33,11 +33,14 @@ func bindWithDowntime[R any](
 	}
 }
 
-// confirmDowntime asks whether to stop the node. It gives up when ctx is done, because the command catches Ctrl-C, and
-// a read from the terminal cannot be interrupted.
-func confirmDowntime(ctx context.Context, con *console) error {
+// canConfirm reports whether the operator has given --yes, or can be asked.
+func (con *console) canConfirm() bool { return con.yes || term.Columns(con.stdin) > 0 }
+
+// confirmOrCancel asks whether to continue. It gives up when ctx is done, because the command catches Ctrl-C, and a
+// read from the terminal cannot be interrupted.
+func confirmOrCancel(ctx context.Context, con *console, action string) error {
 	answered := make(chan error, 1)
-	go func() { answered <- con.confirm("stop that node", func() (string, error) { return "Continue?", nil }) }()
+	go func() { answered <- con.confirm(action, func() (string, error) { return "Continue?", nil }) }()
 	select {
 	case err := <-answered:
 		return err

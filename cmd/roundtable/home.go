@@ -15,6 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/transfer"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/difference"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
 )
@@ -33,12 +34,13 @@ type homePath struct {
 }
 
 func homePutCommand() *cobra.Command {
-	return atHomeAsRoot(&cobra.Command{
+	return withDropsYes(atHomeAsRoot(&cobra.Command{
 		Use: "put FILE [NAME]", Short: "Copy a file into the home, readable only by its owner",
 		Args: cobra.RangeArgs(1, 2),
 		Long: `Copies FILE, or stdin for -, into the home. NAME is its path there, or a folder if it ends with a slash;
 by default it keeps its name. Missing folders are created, and a program stays executable. A different
-file of that name moves to the home's "replaced" folder.`,
+file of that name moves to the home's "replaced" folder. If that would drop a setting or a key, the
+command shows the difference and asks first.`,
 		Example: "roundtable home put backup.key\nroundtable home put claim.toml jobs.d/\nroundtable home put - webhook",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
 		source := args[0]
@@ -54,18 +56,26 @@ file of that name moves to the home's "replaced" folder.`,
 			return err
 		}
 		home, err := enterHome(homeOf(cmd))
-		if err == nil {
-			err = setup.Put(home, name, open)
-		}
 		if err != nil {
 			return err
+		}
+		var changes difference.Difference
+		err = setup.PutApproved(home, name, open, func(d difference.Difference) error {
+			changes = d
+			return con.confirmDrops(cmd.Context(), "the new "+name, d)
+		})
+		if err != nil {
+			return err
+		}
+		if con.human() {
+			printDifference(con.out, changes.String())
 		}
 		path := filepath.Join(home, name)
 		if c, _ := loadConfig(home); c != nil && !transfer.InUse(c, path) {
 			return con.showLine(homePath{path}, "%s is in place, but unused until config.toml refers to it", path)
 		}
 		return con.showLine(homePath{path}, "%s is in place", path)
-	})
+	}))
 }
 
 // prepareInput returns an opener for a file that the operator wants copied into a home; "-" is stdin, and "" gives nil.

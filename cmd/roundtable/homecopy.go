@@ -23,6 +23,7 @@ import (
 	"roundtable/internal/feature/alert"
 	"roundtable/internal/feature/keeper"
 	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/lib/difference"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 )
@@ -84,14 +85,15 @@ func homeImportCommand() *cobra.Command {
 		},
 		Long: `Reads an export from stdin, checks the result as config check would, and lists what it changes.
 Replaced files go to the home's "replaced" folder. Other settings, comments, and the groups in
-manager.own_settings stay as they are. Nothing outside the home is written.
+manager.own_settings stay as they are. Nothing outside the home is written. An import that would drop
+a setting or a key lists it, and needs --yes.
 
 [finalizer] and [last_resort] need a reload, which keeps nodeos running. The command does that too,
 unless it could cost slots or apply an unrelated change.`,
 		Example: copySettingsExample + "\n" + copySettingsExample + " --dry-run",
 	}, importSettings)
 	cmd.Flags().Bool("dry-run", false, "check and list the changes, but do not make them")
-	return cmd
+	return withDropsYes(cmd)
 }
 
 func importSettings(cmd *cobra.Command, _ []string, con *console) error {
@@ -113,6 +115,10 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	}
 	result := importResult{Plan: plan}
 	if dryRun, _ := cmd.Flags().GetBool("dry-run"); !dryRun {
+		drops := difference.Difference{Dropped: plan.Drops}
+		if err := con.confirmDrops(cmd.Context(), "the import from "+plan.From, drops); err != nil {
+			return err
+		}
 		if err := plan.Apply(con.now()); err != nil {
 			return err
 		}
@@ -140,6 +146,9 @@ func keyMayOpenRepository(ctx context.Context, settings config.Repository) bool 
 func (r *importResult) print(w *term.Printer) {
 	for _, c := range r.Changes {
 		w.Line("%s", strings.TrimSuffix(fmt.Sprintf("%-8s%s: %s", c.Action, c.Subject, c.Detail), ": "))
+	}
+	for _, setting := range r.Drops {
+		w.Line("%-8s%s", "drop", setting)
 	}
 	switch {
 	case len(r.Changes) == 0 && len(r.Warnings) > 0:

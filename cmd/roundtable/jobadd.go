@@ -28,7 +28,8 @@ func jobAddCommand() *cobra.Command {
 		Use: "add FILE", Aliases: []string{"put"}, Short: "Add or change a job from a TOML file, or from stdin with -",
 		Args: cobra.MatchAll(cobra.ExactArgs(1), checkJobInput),
 		Long: `Adds the job that FILE defines, and names it after the file. An existing job of that name is
-replaced, but keeps its cursor and results. Needs the admin role.
+replaced, but keeps its cursor and results. If that would drop a setting or an action, the command
+shows the difference and asks first. Needs the admin role.
 
 An action's key_file must be in jobs.d on each member that may send the action. The member that
 answers first checks the key, its permission and the action's data against the chain, and has its
@@ -45,15 +46,16 @@ such a file to jobs.d instead.`,
 			return err
 		}
 		send := bind(cl.AddJob, wire.JobRequest{ID: jobName(cmd, args[0]), TOML: text})
-		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.JobSet) {
+		return changeJob(cmd.Context(), con, confirmingDrops(con, send), func(w *term.Printer, v wire.JobSet) {
 			w.Line("job %s: %s; next run: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
+			printDifference(w, v.Difference)
 			if v.Warning != "" {
 				w.Para(term.Yellow, "warning: ", v.Warning)
 			}
 		})
 	})
 	cmd.Flags().String("name", "", "the job's `NAME` (default: the file name without .toml)")
-	return cmd
+	return withDropsYes(cmd)
 }
 
 func jobName(cmd *cobra.Command, file string) string {

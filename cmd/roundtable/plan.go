@@ -58,7 +58,8 @@ func planAddCommand() *cobra.Command {
 	var catchUp bool
 	cmd := remote(&cobra.Command{
 		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
-		Long: `Adds a plan, or replaces the plan with this ID and keeps its past runs. Needs the operate role.
+		Long: `Adds a plan, or replaces the plan with this ID and keeps its past runs and its repository. If that
+would drop a setting, the command shows the difference and asks first. Needs the operate role.
 --action says what the plan does:
 
   backup  make a backup of the given --kind
@@ -88,12 +89,13 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 				warnAboutDefaultRetry(cmd.Context(), con, cl)
 			}
 		}
-		return change(cmd.Context(), con, create, func(w *term.Printer, v wire.PlanSet) {
+		return change(cmd.Context(), con, confirmingDrops(con, create), func(w *term.Printer, v wire.PlanSet) {
 			due := fmt.Sprint(view.PlanDue(v.Plan, con.now()))
 			if v.Plan.Disabled {
 				due = "never: it is disabled"
 			}
 			w.Line("plan %s: %s; next %s", v.Plan.ID, view.PlanSummary(v.Plan), due)
+			printDifference(w, v.Difference)
 			switch {
 			case v.MonthlyDownload > 0:
 				w.Line("it downloads about %s a month, at the current backup size", view.Size(v.MonthlyDownload))
@@ -133,7 +135,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	completeFlag(cmd, "action", oneOf(fsm.KindBackup, fsm.KindVerify, fsm.KindSweep))
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
 	completeFlag(cmd, "missed", oneOf(wire.SkipLate, wire.CatchUp))
-	return cmd
+	return withDropsYes(cmd)
 }
 
 // warnAboutDefaultRetry warns that --retries 0 may revert to the default if the cluster is mid-upgrade.

@@ -125,14 +125,16 @@ A larger reserve helps if several disks stall at once, but a failover loses ever
 fixed lease loses the most on hosts that stall. Change chain_id after a first start with the wrong
 data; at least one node must be on the new chain.
 
---overlay sets config.ini lines for every node. They override each node's own template, and a
-rollout applies them to one node after another. With --take-over, production moves after a rollout
-to the member whose node was restarted last.
+--overlay replaces the config.ini lines for every node. They override each node's own template, and a
+rollout applies them to one node after another. If that would drop a line of the present overlay, or
+an entry of a list in a template, the command shows the difference and asks first. With --take-over,
+production moves after a rollout to the member whose node was restarted last.
 
 Only a change to the overlay takes time. With --wait, the exit code is 0 once every node runs with
 the new overlay, and 1 if the rollout fails or cannot start.`,
 		Example: "roundtable config set slots=5\n" +
 			"roundtable config set producers=alice,bob\n" +
+			"roundtable config get overlay > overlay.ini\n" +
 			"roundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false",
 		ValidArgs: []string{"producers=", "slots=", "fixed_lease=", "chain_id="},
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -160,7 +162,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 	cmd.Flags().StringVar(&overlay, "overlay", "",
 		"`FILE` of config.ini lines for every node, - for stdin; an empty file clears the overlay")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "after a rollout, move production to the last restarted member")
-	return cmd
+	return withDropsYes(cmd)
 }
 
 // setConfig changes the settings. With --wait, it waits until a new overlay (shared config.ini lines) is rolled out.
@@ -168,14 +170,21 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.ConfigPatch, keys []string) error {
 	changed := func(w *term.Printer, v wire.ConfigSet) {
 		for _, s := range settingsOf(v.Config) {
-			if slices.Contains(keys, s.key) {
+			switch {
+			case s.key == "overlay" && v.Difference != "":
+				w.Line("overlay")
+				printDifference(w, v.Difference)
+			case slices.Contains(keys, s.key):
 				s.print(w)
 			}
 		}
-		view.Warning(w, v.Warning)
+		if v.Difference == "" { // otherwise it has already named the dropped lines
+			view.Warning(w, v.Warning)
+		}
 	}
+	send := confirmingDrops(con, bind(cl.UpdateSettings, patch))
 	if patch.Overlay == nil || !shouldWait(cmd) {
-		return change(cmd.Context(), con, bind(cl.UpdateSettings, patch), func(w *term.Printer, v wire.ConfigSet) {
+		return change(cmd.Context(), con, send, func(w *term.Printer, v wire.ConfigSet) {
 			changed(w, v)
 			if patch.Overlay != nil {
 				view.Rollout(w, v.Config)
@@ -184,7 +193,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	}
 	w, ctx, stop := newWaiter(cmd, con, cl)
 	defer stop()
-	v, err := cl.UpdateSettings(ctx, patch)
+	v, err := send(ctx)
 	if err != nil {
 		return explainUnconfirmed(err, "roundtable config get")
 	}
@@ -199,7 +208,8 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	if err != nil {
 		return err
 	}
-	return con.showValue(wire.ConfigSet{Index: v.Index, Config: r.config, Warning: v.Warning}, r.summary)
+	v.Config = r.config
+	return con.showValue(v, r.summary)
 }
 
 // parseSettings parses KEY=VALUE arguments. keys lists the settings that they change.

@@ -1,18 +1,14 @@
 package localnode
 
 import (
-	"regexp"
 	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// nonSecretPattern matches values that are never secret, whatever the option.
-var nonSecretPattern = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false)$`)
-
-// Command returns the command line of the last start, without one-off arguments, or "" before the first start. Paths,
-// numbers and booleans are shown. Other values are masked, because they may be secrets such as keys.
+// Command returns the command line of the last start, without one-off arguments, or "" before the first start. It has
+// only harmless values.
 func (n *Node) Command() string {
 	p := n.program.Load()
 	if p == nil {
@@ -33,7 +29,7 @@ func (n *Node) Options() []nodeargs.Setting {
 }
 
 func maskValue(key, value string) string {
-	if nodeargs.IsPath(key) || nonSecretPattern.MatchString(value) {
+	if (nodeargs.Setting{Key: key, Value: value}).IsHarmless() {
 		return value
 	}
 	return "***"

@@ -17,6 +17,26 @@ func (u *Updater) Dropped(overlay string) []string {
 	return droppedLines(l.template, overlay, l.version)
 }
 
+// TemplateLists returns the lines of the template on disk that an overlay with the same option would replace, with only
+// harmless values. It returns nil until the template has been read, and never blocks.
+func (u *Updater) TemplateLists() []string {
+	template := u.diskTemplate.Load()
+	if template == nil {
+		return nil
+	}
+	settings, err := nodeargs.ParseINI(*template)
+	if err != nil {
+		return nil
+	}
+	lines := []string{}
+	for _, s := range settings {
+		if nodeargs.IsReplaceableList(s.Key) {
+			lines = append(lines, s.PublicLine())
+		}
+	}
+	return lines
+}
+
 // ownLayers are the running node's config.ini layers below and above the cluster's overlay.
 type ownLayers struct{ template, version string }
 

@@ -52,7 +52,7 @@ func aStateThatCannotFit(c *cluster) {
 	c.expect(`printf 'database-map-mode = heap\nchain-state-db-size-mb = 99999999' | roundtable config set --overlay - --wait`,
 		"error.*does not fit")
 	a := c.alert("alarm.config", "does not fit")
-	c.run("echo | roundtable config set --overlay - --wait")
+	c.run("echo | roundtable config set --overlay - --wait --yes")
 	a.ends()
 	if restarted := box.RestartedNodes(before, c.NodePIDs()); len(restarted) > 0 {
 		c.T.Errorf("got new nodes on %v, want the refusal before any stop", restarted)
@@ -73,7 +73,9 @@ func differentLists(c *cluster) {
 	c.put(iniOf(c.first), differ.says(`differ in (\S+)`)+" = thief\n")
 	differ.ends()
 	c.AwaitHealthy()
-	c.run("echo actor-blacklist = spammer | roundtable config set --overlay - --wait")
+	const lift = "echo actor-blacklist = spammer | roundtable config set --overlay - --wait"
+	c.expect(lift, `drop +actor-blacklist = thief`)
+	c.run(lift + " --yes")
 	dropped := c.alert("lines_dropped")
 	c.run("(" + dropped.command("config get") + "; echo actor-blacklist = " + dropped.says("thief") +
 		") | roundtable config set --overlay - --wait")

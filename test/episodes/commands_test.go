@@ -109,7 +109,7 @@ func (e *episode) overlay(s step) {
 		f := e.addFlaw(s, line)
 		arrived = func() bool { return e.mayTakeEveryNode(f) }
 	}
-	e.command(s, nil, "config set --wait --overlay "+file, func() bool {
+	e.command(s, nil, "config set --wait --yes --overlay "+file, func() bool {
 		return arrived() || !s.isBroken() && e.serial.Load() != n
 	})
 }

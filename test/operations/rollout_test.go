@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
@@ -57,10 +58,12 @@ func (b *sandbox) rolled(before int) wire.Operation {
 	return o
 }
 
-// patch changes the cluster's configuration.
+// patch changes the cluster's configuration, and lets an overlay drop lines.
 func (b *sandbox) patch(p wire.ConfigPatch) {
 	b.T.Helper()
-	box.Call(b.T, b.API().UpdateSettings, p)
+	box.Call(b.T, func(ctx context.Context, p wire.ConfigPatch, opts ...client.Option) (wire.ConfigSet, error) {
+		return b.API().UpdateSettings(ctx, p, append(opts, client.Confirm(wire.ConfirmAny))...)
+	}, p)
 }
 
 // has returns the members whose nodes were started with a line in their config.ini.

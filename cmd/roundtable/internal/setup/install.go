@@ -13,10 +13,12 @@ import (
 	"slices"
 
 	"roundtable/config"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stablejson"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
@@ -98,6 +100,9 @@ func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
 			return err
 		}
 		defer keys.discard()
+		if err := keys.checkRerun(); err != nil {
+			return err
+		}
 		files = append(files, keys)
 	}
 	if in.Template != nil && !opts.Witness {
@@ -151,8 +156,25 @@ func readTemplate(home string, open Input) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	trial.discard() // putTemplate may add the node's finalizer keys
-	return string(text), nil
+	defer trial.discard() // putTemplate may add the node's finalizer keys
+	return string(text), trial.checkRerun()
+}
+
+// checkRerun refuses a file that drops settings from a member that has been ready. The command may be the original one,
+// with files from before the operator's later changes.
+func (f stagedFile) checkRerun() error {
+	if firststart.Pending(f.home) || !IsComplete(f.home) {
+		return nil
+	}
+	d := f.difference()
+	d.Dropped = slices.DeleteFunc(d.Dropped, func(line string) bool { // putTemplate keeps the finalizer keys
+		return line == nodeargs.Setting{Key: "signature-provider", Value: redact.Hidden}.Line()
+	})
+	if len(d.Dropped) == 0 {
+		return nil
+	}
+	return hint.Withf(fmt.Errorf("no file was replaced, because the new %s would drop settings:\n%s", f.name, d),
+		"omit that file, or drop them with: roundtable home put FILE %s", f.name)
 }
 
 // putTemplate writes nodeos.ini. If the node has no finalizer key, it generates one in a separate file.

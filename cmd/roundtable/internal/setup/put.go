@@ -12,7 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/cmd/roundtable/internal/filediff"
 	"roundtable/durable"
+	"roundtable/internal/lib/difference"
 	"roundtable/internal/lib/hint"
 )
 
@@ -27,11 +29,19 @@ func Text(text string) Input {
 // Put atomically copies a file into a home. If it replaces a different file, it keeps a copy. It does not replace a
 // usable file by an unusable one.
 func Put(home, name string, open Input) error {
+	return PutApproved(home, name, open, func(difference.Difference) error { return nil })
+}
+
+// PutApproved is like Put, but first passes the difference to approve, whose error leaves the present file in place.
+func PutApproved(home, name string, open Input, approve func(difference.Difference) error) error {
 	f, err := stage(home, name, open)
 	if err != nil {
 		return err
 	}
 	defer f.discard()
+	if err := approve(f.difference()); err != nil {
+		return err
+	}
 	return f.commit()
 }
 
@@ -67,6 +77,13 @@ func stage(home, name string, open Input) (f stagedFile, err error) {
 		f.discard()
 	}
 	return f, err
+}
+
+// difference returns what a commit would change. A file that cannot be read has no setting in effect.
+func (f stagedFile) difference() difference.Difference {
+	before, _ := readStart(filepath.Join(f.home, f.name))
+	after, _ := readStart(f.temp)
+	return filediff.Between(f.name, before, after)
 }
 
 func (f stagedFile) discard() { _ = os.Remove(f.temp) } // it is gone after a commit

@@ -68,6 +68,8 @@ func TestARerunWithOneBadInputReplacesNoFile(t *testing.T) {
 	key := newKey(t)
 	for name, spoil := range map[string]func(*Inputs){
 		"a public key":          func(in *Inputs) { in.Keys = Text(key.Public().String()) },
+		"keys without the old":  func(in *Inputs) { in.Keys = Text(newKey(t).Export()) },
+		"an older template":     func(in *Inputs) { in.Template = Text("net-threads = 2\n") },
 		"no key on stdin":       func(in *Inputs) { in.Keys = Text("") },
 		"an empty template":     func(in *Inputs) { in.Template = Text("") },
 		"a malformed template":  func(in *Inputs) { in.Template = Text("<html>") },
@@ -92,7 +94,8 @@ func TestARerunWithOneBadInputReplacesNoFile(t *testing.T) {
 			}
 			before := contents()
 			good := Inputs{
-				Keys: Text(newKey(t).Export()), Template: Text("max-clients = 2\n"), Snapshot: Text(binarySnapshot + "2"),
+				Keys: Text(key.Export() + "\n" + newKey(t).Export()), Template: Text("max-clients = 2\n"),
+				Snapshot: Text(binarySnapshot + "2"),
 			}
 			bad := good
 			spoil(&bad)

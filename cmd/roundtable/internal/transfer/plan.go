@@ -26,6 +26,7 @@ import (
 type Plan struct {
 	From     string   `json:"from"`
 	Changes  []Change `json:"changes"`
+	Drops    []string `json:"drops,omitempty"` // settings and keys that the changes remove, which needs consent
 	Notes    []string `json:"notes,omitempty"`
 	Warnings []string `json:"warnings,omitempty"` // to be shown before Apply
 	Kept     string   `json:"kept,omitempty"`     // backup folder for the files Apply replaced
@@ -78,6 +79,9 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	}
 	p.warnAboutMissingCredentials(b)
 	if err := p.checkJobsComplete(); err != nil {
+		return nil, err
+	}
+	if err := p.findDrops(); err != nil {
 		return nil, err
 	}
 	return p, p.check()

@@ -13,6 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/lib/difference"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/spec"
 )
@@ -28,6 +29,7 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 		return api.Response{}, err
 	}
 	var warnings []string
+	var changes difference.Difference
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		put := fsm.PutJob{Spec: job}
 		if err := s.state().Understood(put); err != nil { // check this before telling the operator to fix a key
@@ -36,6 +38,9 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 		if err := s.checkJob(ctx, job); errors.Is(err, action.ErrRefusedNow) {
 			warnings = append(warnings, err.Error())
 		} else if err != nil {
+			return 0, err
+		}
+		if changes, err = confirmReplacement(ctx, r, job); err != nil {
 			return 0, err
 		}
 		if put.Due, err = s.firstDue(job); err != nil {
@@ -49,10 +54,26 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	resp, err := s.changeResponse(index, job.ID, strings.Join(warnings, "; "))
+	set := wire.JobSet{Index: index, Warning: strings.Join(warnings, "; "), Difference: changes.String()}
+	resp, err := s.changeResponse(job.ID, set)
 	resp.Status = http.StatusCreated
 	resp.Location = "/cluster/jobs/" + job.ID
 	return resp, err
+}
+
+// confirmReplacement returns how a job differs from the one of that name, if there is one. It fails if the job would
+// drop settings without the client's consent.
+func confirmReplacement(ctx context.Context, r *api.Request, job fsm.JobSpec) (difference.Difference, error) {
+	state, err := r.CurrentState(ctx)
+	if err != nil {
+		return difference.Difference{}, err
+	}
+	old, exists := state.Jobs[job.ID]
+	if !exists || len(old.Files) > 0 { // the state machine refuses to replace a job that members have as a file
+		return difference.Difference{}, nil
+	}
+	changes := spec.Difference(old.Spec, job)
+	return changes, r.ConfirmDrops("the new version of job "+job.ID, changes)
 }
 
 func parseJob(q wire.JobRequest) (fsm.JobSpec, error) {
@@ -138,14 +159,14 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	return due, nil
 }
 
-func (s *server) changeResponse(index uint64, id, warning string) (api.Response, error) {
+func (s *server) changeResponse(id string, set wire.JobSet) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
 	if err != nil { // it has been removed in the meantime
 		return api.Response{}, err
 	}
-	view := jobView(state, s.cluster.Peers(), j, s.now())
-	return api.Response{Body: wire.JobSet{Index: index, Job: view, Warning: warning}}, nil
+	set.Job = jobView(state, s.cluster.Peers(), j, s.now())
+	return api.Response{Body: set}, nil
 }
 
 // change proposes the command that build returns for the job in the request's path. The job is looked up only after the
@@ -184,7 +205,7 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	return s.changeResponse(index, r.PathValue("id"), "")
+	return s.changeResponse(r.PathValue("id"), wire.JobSet{Index: index})
 }
 
 // settle resolves a run whose outcome is unknown.
@@ -202,7 +223,7 @@ func (s *server) settle(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	return s.changeResponse(index, r.PathValue("id"), "")
+	return s.changeResponse(r.PathValue("id"), wire.JobSet{Index: index})
 }
 
 func (s *server) remove(r *api.Request) (api.Response, error) {

@@ -49,6 +49,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 	}
 	const get, post, job = http.MethodGet, http.MethodPost, "/cluster/jobs/:id"
 	wait := []string{"wait"}
+	confirm := []string{api.ConfirmParameter}
 	return []api.Route{
 		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Handle: s.list},
 		{Method: get, Path: job, Role: wire.Read, Handle: s.show},
@@ -58,7 +59,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 			Method: get, Path: job + "/logs", Role: wire.Operate, Peers: true,
 			Query: []string{"member", "firing", "attempt"}, Handle: s.logs,
 		},
-		{Method: post, Path: "/cluster/jobs", Role: wire.Admin, Body: true, Handle: s.add},
+		{Method: post, Path: "/cluster/jobs", Role: wire.Admin, Query: confirm, Body: true, Handle: s.add},
 		{Method: http.MethodPatch, Path: job, Role: wire.Operate, Body: true, Handle: s.update},
 		{Method: http.MethodDelete, Path: job, Role: wire.Admin, Query: []string{"force"}, Handle: s.remove},
 		{Method: post, Path: job + "/run", Role: wire.Operate, Query: wait, Handle: s.run},
