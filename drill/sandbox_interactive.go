@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/netaddr"
 )
 
 // Show runs the sandbox for interactive use until ctx is canceled or a nonzero length has elapsed. page is optional: it
@@ -25,7 +26,7 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		if page != nil {
 			var sockets []string
 			for _, m := range s.Members {
-				sockets = append(sockets, "unix://"+filepath.Join(m.Home, "api.sock"))
+				sockets = append(sockets, netaddr.SocketURL(filepath.Join(m.Home, "api.sock")))
 			}
 			if address, err := page(ctx, sockets); err != nil {
 				fmt.Fprintf(w, "its web page cannot be served: %v\n", err)

@@ -24,6 +24,10 @@ const (
 // MaxSocketPath is the longest path of a unix socket: sun_path has 108 bytes including the terminating NUL.
 const MaxSocketPath = 107
 
+// NotInSocketPath has the characters that the gate's socket cannot have in its path, which nodeos reads as a URL in a
+// config.ini.
+const NotInSocketPath = "#=? \t\n\r"
+
 // Settings are the inputs for a config.ini.
 type Settings struct {
 	Template string // the operator's config.ini text, may be empty; its settings are kept except those replaced below
@@ -359,7 +363,7 @@ func checkSocket(path string) error {
 		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q is not absolute", path)}
 	case len(path) > MaxSocketPath:
 		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%s has %d bytes, but a unix socket's path allows at most %d", path, len(path), MaxSocketPath), Hint: "use a shorter manager.home"}
-	case strings.ContainsAny(path, "#=? \t\n\r"):
+	case strings.ContainsAny(path, NotInSocketPath):
 		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q contains a character that is not allowed in a config.ini or a URL", path)}
 	}
 	return nil

@@ -25,6 +25,7 @@ import (
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/feature/keeper"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/manager"
 )
 
@@ -134,7 +135,7 @@ func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 
 // socketClient returns a client that asks only a home's manager. Another member's overview would describe that member.
 func socketClient(home string) (*client.Client, error) {
-	return client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	return client.New(client.Config{Servers: []string{netaddr.SocketURL(filepath.Join(home, "api.sock"))}})
 }
 
 // localOverview fetches the overview from a home's manager, without falling back to other members.

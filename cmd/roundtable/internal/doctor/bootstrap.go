@@ -10,6 +10,7 @@ import (
 	"roundtable/config"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -70,7 +71,7 @@ func checkSnapshotChain(origin nodebackup.Origin, chain string) error {
 
 // clusterChain asks the home's manager for the cluster's chain id. It returns "" if that is unknown.
 func clusterChain(c *config.Config) string {
-	manager, err := client.New(client.Config{Servers: []string{"unix://" + c.APISocket()}, Direct: true})
+	manager, err := client.New(client.Config{Servers: []string{netaddr.SocketURL(c.APISocket())}, Direct: true})
 	if err != nil {
 		return ""
 	}

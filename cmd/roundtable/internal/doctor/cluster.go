@@ -16,6 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/internal/feature/alert"
 	"roundtable/internal/lib/ask"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -32,7 +33,7 @@ const nextMemberDelay = time.Second
 // fetchOverview gets the cluster's status from the home's manager or, if that is not running, from the first member
 // that answers.
 func (e *exam) fetchOverview(ctx context.Context) {
-	servers := []string{"unix://" + e.cfg.APISocket()}
+	servers := []string{netaddr.SocketURL(e.cfg.APISocket())}
 	transport := http.RoundTripper(nil)
 	if !e.running {
 		servers, transport = e.otherAPIs(), e.memberTransport()

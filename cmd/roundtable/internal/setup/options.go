@@ -115,6 +115,9 @@ func (opts *Options) Check() error {
 		}
 		opts.Advertise = name
 	}
+	if err := opts.checkHomePath(); err != nil {
+		return err
+	}
 	if err := opts.checkStart(); err != nil {
 		return err
 	}

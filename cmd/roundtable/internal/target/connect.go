@@ -17,6 +17,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/userpath"
 	"roundtable/internal/lib/usertext"
@@ -37,7 +38,7 @@ func (p Profile) Connect(cfg client.Config, stdin io.Reader, now func() time.Tim
 		if err != nil {
 			return nil, err
 		}
-		cfg.Servers = []string{"unix://" + filepath.Join(home, "api.sock")}
+		cfg.Servers = []string{netaddr.SocketURL(filepath.Join(home, "api.sock"))}
 	}
 	token, err := p.token(stdin)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/internal/lib/netaddr"
 )
 
 // Profile locates a cluster and holds the credentials for it. Flags, the environment and a context each provide a
@@ -89,7 +90,7 @@ func Resolve(flags Profile, context string, environ func(string) string, socket 
 		// no token, the socket is still used, so that the error explains the permissions.
 		for _, file := range []string{socket, filepath.Join(filepath.Dir(socket), "config.toml")} {
 			if _, err := os.Stat(file); err == nil || (errors.Is(err, fs.ErrPermission) && p.Token == "" && p.TokenFile == "") {
-				p.Servers = []string{"unix://" + socket}
+				p.Servers = []string{netaddr.SocketURL(socket)}
 			}
 		}
 	}
