@@ -86,6 +86,7 @@ func (w *world) RunPlan(ctx context.Context, id, key string) (uint64, error) {
 	p := state.Plans[id]
 	t := p.Task
 	t.Plan = id
+	t.Limit = cmp.Or(t.Limit, (6 * time.Hour).Milliseconds())
 	if p.Name == fsm.KindBackup {
 		t.Backup = fmt.Sprintf("b-%04d", state.Index+1)
 	}
