@@ -92,14 +92,12 @@ type Repository struct {
 	ReadOnly bool `toml:"read_only"`
 }
 
-// Bootstrap sets a node's initial data. The first available source is used, in this order: `backup`, `snapshot`, the
-// node's existing data, `latest`, `archive`, `script`, `genesis`. A named backup or snapshot is installed once, and
-// existing data is moved aside. A node whose data was deleted prefers a newer snapshot or backup of its own.
-// If a source fails, the node stays stopped, and the manager raises an alarm with the
-// reason and retries. finalizers/ is never touched.
+// Bootstrap sets a node's initial data. It never replaces the data of a node that has a state: `roundtable backup
+// restore` does that. The first available source is used, in this order: `backup`, `snapshot`, `latest`, `archive`,
+// `script`, `genesis`. A node whose data was deleted prefers a newer snapshot or backup of its own. If a source fails,
+// the node stays stopped, and the manager raises an alarm with the reason and retries. finalizers/ is never touched.
 //
-// Changes are live only while the node waits for data. A running node keeps its data until `roundtable reload` or a
-// restart of the service.
+// Changes are live while the node waits for data.
 //
 // An interrupted download resumes. It is kept in restore/ in the data directory until it is unpacked, and leaves 1 GiB
 // of the disk free, or more if nodeos requires it. When space runs low, the parts that are already unpacked are freed,

@@ -81,19 +81,19 @@ func TestTheKeeper(t *testing.T) {
 	b.CheckSlots(true)
 }
 
-func TestReloadRefusesAMissingSnapshot(t *testing.T) {
+func TestANewBootstrapSourceLeavesARunningNodeAlone(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{})
 	m := b.Get(b.View().Holder())
-	manager, nodes := m.PID(), b.NodePIDs()
+	nodes := b.NodePIDs()
 	path := filepath.Join(m.Home, "config.toml")
-	files.Write(t, path, files.Read(t, path)+"\n[bootstrap]\nsnapshot = \"misspelled.bin\"\n")
+	files.Write(t, path, files.Read(t, path)+"\n[bootstrap]\nsnapshot = \"other.bin\"\n")
 	code, out := command(t, "reload", "--home", m.Home)
-	if code != 1 || !strings.Contains(out, "would prevent the node from starting") {
-		t.Errorf("got exit code %d and %q, want a refusal because of the snapshot", code, out)
+	if code != 0 || !strings.Contains(out, "roundtable backup restore --snapshot") {
+		t.Errorf("got exit code %d and %q, want a reload that names the request to replace data", code, out)
 	}
-	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || m.PID() != manager {
-		t.Errorf("got manager %d and the restarted nodes %q, want %d and none", m.PID(), restarted, manager)
+	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 {
+		t.Errorf("got the restarted nodes %q, want none", restarted)
 	}
 }
 

@@ -50,6 +50,7 @@ func (b *sandbox) fromSnapshot() {
 	for _, m := range b.Members {
 		box.EditConfig(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})
 		b.Stop(m)
+		box.Must(b.T, box.DeleteData(m))
 		b.startMember(m)
 		b.AwaitHealthy()
 		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err != nil || info.Earliest <= 2 {

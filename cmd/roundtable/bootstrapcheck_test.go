@@ -60,21 +60,20 @@ func TestASnapshotOfAnotherChainIsRefusedBeforeTheNodeStops(t *testing.T) {
 	}
 }
 
-func TestDoctorWarnsThatANewSnapshotReplacesTheData(t *testing.T) {
-	for _, state := range []string{"running", "stopped"} {
-		p := withNewSnapshot(t, strings.Repeat("ab", 32))
-		p.run(func(o *wire.Overview) { o.Members[0].Node = state })
-		const want = "replaces the node's data"
-		p.expect(doctor.Warning, "chain data", want)
-		c, err := loadConfig(p.home)
-		must(t, err)
-		if err := doctor.BootstrapWarning(c); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got the warning %v, want %q", err, want)
-		}
-		p.write("backup/bootstrap.json", `{"applied": ["chain snapshot `+c.Bootstrap.Snapshot+`"]}`)
-		if err := doctor.BootstrapWarning(c); err != nil {
-			t.Errorf("once it has been applied: got the warning %v, want none", err)
-		}
+func TestANewSnapshotIsReportedAsUnusedWhileTheNodeHasData(t *testing.T) {
+	const want = "roundtable backup restore --snapshot"
+	p := withNewSnapshot(t, strings.Repeat("ab", 32))
+	if got := mustRun(t, "config", "check", "--home", p.home); !strings.Contains(got, want) {
+		t.Errorf("config check: got %q, want %q in it", got, want)
+	}
+	p.run(func(*wire.Overview) {})
+	p.expect(doctor.Warning, "chain data", "is not applied")
+
+	c, err := loadConfig(p.home)
+	must(t, err)
+	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot `+c.Bootstrap.Snapshot+`"]}`)
+	if err := doctor.UnusedBootstrap(c); err != nil {
+		t.Errorf("once it is in the record: got the warning %v, want none", err)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestConfigCheck(t *testing.T) {
 func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	p := newPatient(t)
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
-	const missing = "would prevent the node from starting"
+	const missing = "is not applied, because the node has data"
 	expect := func(when, want string) {
 		t.Helper()
 		for _, flags := range [][]string{nil, {"--output", "json"}} {
@@ -72,7 +72,7 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot /gone/snapshot.bin"]}`)
 	expect("once it has been applied", "")
 	p.write("backup/bootstrap.json", `{"applied": [`)
-	expect("with a damaged record", "only then delete this file")
+	expect("with a damaged record", "delete this file")
 	p.edit(`snapshot = "/gone/snapshot.bin"`, `genesis = "genesis.json"`)
 	expect("with a source that needs no record", "")
 	p.write("node/data/blocks", "not a folder")
@@ -82,7 +82,6 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 func TestConfigCheckWarnsOfATruncatedSnapshot(t *testing.T) {
 	p := newPatient(t)
 	p.edit(`genesis = "genesis.json"`, `snapshot = "snapshot.bin"`)
-	p.write("node/data/state/shared_memory.bin", "state")
 	header, endMark := snapshotfile.Magic+"\x01\x00\x00\x00", strings.Repeat("\xff", 8)
 	for content, warns := range map[string]bool{header: true, header + endMark: false} {
 		p.write("snapshot.bin", content)
@@ -119,11 +118,9 @@ func TestConfigCheckListsAnUncheckedBootstrapSource(t *testing.T) {
 		`snapshot = "https://u:hunter2@example.com/s.bin?key=hunter2"`: "not checked: the chain snapshot https://",
 		`snapshot = "https://u:123/hunter2@example.com/s.bin"`:         "not checked: the chain snapshot ***",
 		`snapshot = "snapshot.bin.gz"`:                                 "not checked: the contents of",
-		`archive = "https://example.com/data.tar"` + checksum:          "", // a node with data does not use it
 	} {
 		p := newPatient(t)
 		p.edit(`genesis = "genesis.json"`, source)
-		p.write("node/data/state/shared_memory.bin", "state")
 		p.write("snapshot.bin", snapshot)
 		p.write("snapshot.bin.gz", compressed.String())
 		out := mustRun(t, "config", "check", "--home", p.home)
@@ -141,7 +138,7 @@ func TestDoctorWarnsOfAMissingSnapshotWhileTheNodeRuns(t *testing.T) {
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
 	p.write("node/data/state/shared_memory.bin", "state")
 	p.run(func(*wire.Overview) {})
-	p.expect(doctor.Warning, "chain data", "would prevent the node from starting")
+	p.expect(doctor.Warning, "chain data", "is not applied")
 }
 
 func TestConfigCheckRefusesAnotherMembersFile(t *testing.T) {

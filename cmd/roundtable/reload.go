@@ -13,6 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/cluster/control/operations"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
@@ -39,7 +40,6 @@ func reloadCommand() *cobra.Command {
 		Long: `Replaces this host's manager with the installed program, as after an upgrade of Roundtable. It is
 what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
 and voting. A change to its configuration is left to a rollout, and the command says so.
-Only a new snapshot or backup in [bootstrap] stops the node and replaces its data.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
 is as healthy as it was before. A change to the service's environment needs a restart instead.
@@ -61,6 +61,9 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 			}
 			if err := nodeupdate.CheckFolders(c); err != nil {
 				return err
+			}
+			if err := doctor.UnusedBootstrap(c); err != nil {
+				con.err.Line("warning: %s", hint.Format(hint.Split(err)))
 			}
 			bootstrapErr = checkBootstrapSource(con, c)
 		}
@@ -102,7 +105,7 @@ func checkBootstrapSource(con *console, c *config.Config) error {
 		start.Program.Args = c.Node.Args
 	}
 	if data, err := start.Layout().Holds(); err != nil || !data.Empty() {
-		return nil //nolint:nilerr // the keeper checks a node that may have data
+		return nil //nolint:nilerr // a node that may have data does not depend on the source
 	}
 	origin, err := nodebackup.PreviewOrigin(c, start.Setup)
 	if err != nil {

@@ -94,7 +94,7 @@ func manageCommand() *cobra.Command {
 				return err
 			}
 			if check {
-				return errors.Join(doctor.CheckKeyFiles(conf), doctor.CheckBootstrap(conf))
+				return doctor.CheckKeyFiles(conf)
 			}
 			link, err := keeper.Connect()
 			if err != nil {

@@ -57,16 +57,18 @@ func (s *starter) holdForBootstrap() (held bool) {
 	if unreadable != nil { // the node may have data; its start reports the error
 		f.State = startplan.Good
 	}
-	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed, so continue with it
+	swap, unsettled := s.data.Unsettled()
+	if unsettled { // a source is already installed, so continue with it
 		f.State = startplan.Good
-		f.Initial.New = f.Initial.New && (swap.Operation != 0 || swap.Backup != sourceLabel(v.bootstrap))
 	}
 	if _, err := readBootstrapRecord(s.bootstrapPath()); err != nil {
 		s.log.Warn("cannot tell whether [bootstrap] has been applied", logkey.Err, err)
-		f.Initial.New = false // it may have been applied long ago, so a node that has data keeps it
+		f.Initial.New = false // it may have been applied long ago
 	}
 	source := startplan.Choose(f).Source
-	if source.IsBootstrap() {
+	neverStarted := unsettled && swap.Operation == 0 && !swap.Rescue && !swap.Up
+	corrected := f.Initial.New && f.Initial.Source == startplan.Named && swap.Backup != sourceLabel(v.bootstrap)
+	if source.IsBootstrap() || (neverStarted && corrected) {
 		s.blockStart("its initial data is not ready yet")
 		return true
 	}

@@ -63,9 +63,8 @@ func (s *starter) checkReplacesBootSnapshot(path string) error {
 	return s.checkSameChain(initialData{label: "snapshot", snapshot: path})
 }
 
-// install puts fetched data in place. If the node keeps history or has lost its state, a compatible snapshot replaces
-// only the state. Otherwise all data is replaced, because the operator may want to move a healthy node off a wrong
-// fork.
+// install puts fetched data in place. The node has no state. A compatible snapshot keeps its logs; otherwise they are
+// set aside, unless they are history.
 func (s *starter) install(ctx context.Context, source startplan.Source, data initialData) error {
 	// Unlike a snapshot or a genesis, blocks and a state cannot follow a later change of the node's folders.
 	if data.snapshot == "" && data.genesis == "" {

@@ -3,11 +3,11 @@ package nodebackup
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +17,6 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager/localnode"
-	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/files"
 	"roundtable/test/noderig"
@@ -75,107 +74,64 @@ func (h *movableHome) open() *starter {
 func (h *movableHome) label() string { return "chain snapshot " + redacted(h.path(h.snapshot)) }
 
 func (h *movableHome) apply() {
-	h.must(h.open().markBootstrapApplied(nodedata.Swap{Backup: h.label()}))
+	h.must(h.open().markBootstrapApplied(h.label()))
 }
 
-// applyWithoutMarks writes the record as earlier releases do.
-func (h *movableHome) applyWithoutMarks() {
-	h.write(h.home+"/backup/bootstrap.json", fmt.Sprintf(`{"applied": [%q]}`, h.label()))
-}
-
-func TestASourceIsNewOnlyWithAnotherNameAndContent(t *testing.T) {
+func TestNoSourceReplacesTheDataOfANodeWithAState(t *testing.T) {
 	t.Parallel()
-	const first = "home/snapshot.bin"
-	for name, c := range map[string]struct {
-		change     func(h *movableHome)
-		isNew      bool
-		needsMarks bool
-	}{
-		"unchanged":     {change: func(*movableHome) {}},
-		"later content": {change: func(h *movableHome) { h.write(first, "later") }},
-		"a moved home":  {change: (*movableHome).move},
-		"a moved home, with later content": {change: func(h *movableHome) {
-			h.write(first, "later")
-			h.move()
-		}},
-		"a moved home, without the file": {change: func(h *movableHome) {
-			h.must(os.Remove(h.path(first)))
-			h.move()
-		}},
-		"a path through a link": {change: func(h *movableHome) {
-			h.must(os.Symlink("home", h.path("link")))
-			h.snapshot = "link/snapshot.bin"
-		}},
-		"a copy": {change: func(h *movableHome) {
-			h.snapshot = "copy.bin"
-			h.write(h.snapshot, "first")
-		}},
-		"a renamed file": {needsMarks: true, change: func(h *movableHome) {
-			h.snapshot = "renamed.bin"
-			h.rename(first, h.snapshot)
-		}},
-		"another file": {isNew: true, change: func(h *movableHome) {
+	for name, change := range map[string]func(h *movableHome){
+		"a moved home":   (*movableHome).move,
+		"a missing file": func(h *movableHome) { h.snapshot = "home/second.bin" },
+		"a mirror":       func(h *movableHome) { h.snapshot = "https://example.org/snapshot.bin?key=secret" },
+		"another file": func(h *movableHome) {
 			h.snapshot = "home/second.bin"
 			h.write(h.snapshot, "second")
-		}},
-		"another file of the same name": {isNew: true, change: func(h *movableHome) {
-			h.snapshot = "elsewhere/snapshot.bin"
-			h.write(h.snapshot, "second")
-		}},
-		"another file that is missing": {isNew: true, change: func(h *movableHome) { h.snapshot = "home/second.bin" }},
+		},
 	} {
-		for _, record := range []string{"new", "old", "converted"} {
-			if c.needsMarks && record == "old" {
-				continue
+		t.Run(name, func(t *testing.T) {
+			h := newMovableHome(t, "home/snapshot.bin")
+			h.write(h.snapshot, "first")
+			h.apply()
+			change(h)
+			s := h.open()
+			if s.holdForBootstrap() {
+				t.Error("got a bootstrap, want the node to keep its data")
 			}
-			t.Run(name+", "+record+" record", func(t *testing.T) {
-				h := newMovableHome(t, first)
-				h.write(first, "first")
-				if record == "new" {
-					h.apply()
-				} else {
-					h.applyWithoutMarks()
-				}
-				if record == "converted" {
-					h.open().refreshBootstrapRecord()
-				}
-				c.change(h)
-				s := h.open()
-				if got := s.holdForBootstrap(); got != c.isNew {
-					t.Errorf("got a bootstrap: %t, want %t", got, c.isNew)
-				}
 
-				s.refreshBootstrapRecord()
-				var earlierRelease struct{ Applied []string }
-				h.must(json.Unmarshal([]byte(files.Read(t, s.bootstrapPath())), &earlierRelease))
-				if got := slices.Contains(earlierRelease.Applied, h.label()); got == c.isNew {
-					t.Errorf("got the labels %q, want %q among them: %t", earlierRelease.Applied, h.label(), !c.isNew)
-				}
-			})
-		}
+			s.endNamedSource()
+			s.endNamedSource()
+			if got := h.log.String(); strings.Count(got, "roundtable backup restore --snapshot") != 1 {
+				t.Errorf("got this log, want it to name the request that replaces data once:\n%s", got)
+			}
+			record, err := readBootstrapRecord(s.bootstrapPath())
+			if err != nil || !slices.Contains(record.Applied, h.label()) {
+				t.Errorf("got the labels %q and the error %v, want %q among them", record.Applied, err, h.label())
+			}
+			if got := h.log.String() + files.Read(t, s.bootstrapPath()); strings.Contains(got, "secret") {
+				t.Errorf("got this log and record, want them without the query:\n%s", got)
+			}
+		})
 	}
 }
 
-func TestAChangedQueryIsReportedAndKeepsTheData(t *testing.T) {
+func TestASnapshotUnderAnotherURLKeepsTheFinalBlocks(t *testing.T) {
 	t.Parallel()
-	h := newMovableHome(t, "https://example.org/latest?key=first-secret")
-	h.apply()
-	for _, step := range []struct {
-		query    string
-		warnings int
-	}{{"key=first-secret", 0}, {"key=second-secret", 1}, {"key=second-secret", 1}} {
-		h.snapshot = "https://example.org/latest?" + step.query
-		s := h.open()
-		if s.holdForBootstrap() {
-			t.Errorf("%s: got a bootstrap, want the node to keep its data", step.query)
-		}
-		s.refreshBootstrapRecord()
-		if got := strings.Count(h.log.String(), "only the query"); got != step.warnings {
-			t.Errorf("%s: got %d warnings, want %d", step.query, got, step.warnings)
-		}
-		if got := h.log.String() + files.Read(t, s.bootstrapPath()); strings.Contains(got, "secret") {
-			t.Errorf("got this log and record, want them without the query:\n%s", got)
-		}
+	r := producing(t)
+	snapshot := files.Read(t, r.snapshotElsewhere())
+	serve := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, snapshot) }
+	server := httptest.NewServer(http.HandlerFunc(serve))
+	t.Cleanup(server.Close)
+	r.End()
+	r.deleteData("state", "blocks")
+	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: server.URL + "/a/snapshot.bin"}
+	first := r.begins().HeadNum
+	r.grow(first + 6)
+	final := r.head(0).LIBNum
+	r.End()
+
+	r.Cfg.Bootstrap.Snapshot = server.URL + "/b/snapshot.bin"
+	if got := r.begins().HeadNum; final <= first || got < final {
+		t.Errorf("got block %d, want at least the final block %d, which follows the snapshot's %d", got, final, first)
 	}
 }
 
@@ -230,6 +186,7 @@ func TestASnapshotOfAnotherChainReplacesNoData(t *testing.T) {
 	state := fsm.New()
 	state.Cluster.ChainID = r.head(3).ChainID
 	r.End()
+	r.deleteData("state")
 	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: foreign}
 	if err := r.OpenHome(); err != nil {
 		t.Fatal(err)
@@ -270,6 +227,7 @@ func TestASnapshotOfAnotherChainKeepsTheEarlierDownload(t *testing.T) {
 	state.Cluster.ChainID = r.head(3).ChainID
 	own := files.Read(t, r.snapshotElsewhere())
 	r.End()
+	r.deleteData("state")
 	earlier := r.runner.paths.BootSnapshot()
 	files.Write(t, earlier, own)
 	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: foreign}
@@ -302,11 +260,12 @@ func TestABackupIDIsNotNewUnderTheOtherKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newMovableHome(t, "unused").open()
 			s.cfg().Bootstrap = c.now
-			if err := s.markBootstrapApplied(nodedata.Swap{Backup: sourceLabel(c.applied)}); err != nil {
+			if err := s.markBootstrapApplied(sourceLabel(c.applied)); err != nil {
 				t.Fatal(err)
 			}
-			if got := s.holdForBootstrap(); got != c.isNew {
-				t.Errorf("got a bootstrap: %t, want %t", got, c.isNew)
+			v, _ := s.survey()
+			if got := v.hasNewSource(); got != c.isNew {
+				t.Errorf("got a new source: %t, want %t", got, c.isNew)
 			}
 		})
 	}

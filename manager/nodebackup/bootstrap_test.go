@@ -89,14 +89,9 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("it began anew: #%d, it was #%d", got.HeadNum, at)
 		}
 		r.End()
-		// A different name is a different source; the existing data is moved aside.
 		r.Cfg.Bootstrap = config.Bootstrap{Snapshot: shotID}
-		if got := r.begins(); got.HeadNum < shot.Head || got.HeadNum >= at {
-			t.Errorf("#%d, the chain snapshot is of #%d", got.HeadNum, shot.Head)
-		}
-		r.settled()
-		if aside, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*", "blocks", "blocks.log")); len(aside) != 1 {
-			t.Errorf("aside: %q", aside)
+		if got := r.begins(); got.HeadNum < at {
+			t.Errorf("with another source: got #%d, want the node to keep #%d", got.HeadNum, at)
 		}
 	})
 	t.Run("a named file", func(t *testing.T) {
@@ -141,6 +136,7 @@ func TestBootstrap(t *testing.T) {
 		r.begins()
 		r.settled()
 		r.End()
+		r.deleteData("state")
 		r.Cfg.Bootstrap = config.Bootstrap{Snapshot: shotID}
 		r.Cfg.Node.Args = append(slices.Clone(r.Cfg.Node.Args), "--no-such-option")
 		if err := r.OpenHome(); err != nil {

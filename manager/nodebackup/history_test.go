@@ -193,6 +193,7 @@ func TestBootstrapOfANodeWithHistory(t *testing.T) {
 	r.End()
 	before := r.runner.paths.History()
 
+	r.deleteData("state")
 	nameless := filepath.Join(t.TempDir(), "today.bin") // the stand-in's snapshots do not tell their block: nodeos judges
 	r.copyFile(early, nameless)
 	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: nameless}
@@ -204,9 +205,6 @@ func TestBootstrapOfANodeWithHistory(t *testing.T) {
 		t.Errorf("got the report %+v, want it to blame the bootstrap", got)
 	}
 	r.expectHistory(before)
-	if c := r.nodeContents(); !c.Memory {
-		t.Errorf("got %+v, want the former state in place", c)
-	}
 
 	next := *r.Cfg
 	next.Bootstrap.Snapshot = fitting

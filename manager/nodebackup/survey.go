@@ -79,8 +79,8 @@ func (v survey) state() startplan.State {
 	return startplan.Missing
 }
 
-// bootstrapFacts describes the node at manager startup, when a newly configured [bootstrap] source replaces even good
-// data.
+// bootstrapFacts describes the node at manager startup, when a new [bootstrap] source may also rebuild the state of a
+// node that has blocks.
 func (v survey) bootstrapFacts() startplan.Facts {
 	f := v.facts(v.state())
 	f.Initial = v.initialSource()

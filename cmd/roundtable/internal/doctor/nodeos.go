@@ -241,12 +241,9 @@ func (e *exam) checkData(ctx context.Context) {
 	}
 	self, _ := e.self()
 	if self.Node == "running" {
-		if err := CheckBootstrap(e.cfg); err != nil {
+		if err := UnusedBootstrap(e.cfg); err != nil {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
-		} else if e.origin.File == e.cfg.Bootstrap.Snapshot && e.isSpringSnapshotForLeap(ctx) {
-			l.warn(leapSnapshotFix,
-				"bootstrap.snapshot would prevent the node from starting: "+springSnapshotMessage, o.Text)
 		}
 		switch {
 		case e.isNodeStuck():

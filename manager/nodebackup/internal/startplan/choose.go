@@ -42,18 +42,20 @@ type Plan struct {
 	DropLog  bool     // the block log does not line up with Snapshot, and is set aside
 }
 
-// Choose returns what a node starts from: a source that an operator has just configured, otherwise its own state,
-// otherwise the newest source that preserves its history (see package nodehistory).
+// Choose returns what a node starts from: its own state, otherwise a source that an operator has just configured,
+// otherwise the newest source that preserves its history (see package nodehistory). Not even a new source may cost the
+// node a block log that one of its own snapshots continues.
 func Choose(f Facts) Plan {
-	initial := Plan{Source: f.Initial.Source}
-	empty := f.State == Missing && f.Log.Empty()
-	switch {
-	case f.Initial.New && initial.Source == Named:
-		return initial
-	case f.State == Good:
+	if f.State == Good {
 		return Plan{Source: OwnState}
 	}
+	initial := Plan{Source: f.Initial.Source}
+	empty := f.State == Missing && f.Log.Empty()
 	plan := f.fromThisHost()
+	repairsItself := plan.Snapshot.Own && !plan.DropLog && !f.Log.Empty()
+	if f.Initial.New && initial.Source == Named && !repairsItself {
+		return initial
+	}
 	made := plan.Snapshot.Made
 	if f.prefersBackupTo(plan) {
 		plan = Plan{Source: Restore}

@@ -134,12 +134,24 @@ func TestEveryCombination(t *testing.T) {
 						t.Errorf("ages %+v: got %q, want %q", s, got, want)
 					}
 					f.Initial = Initial{Source: Named, New: true}
-					if got := Choose(f).Source; got != Named {
-						t.Errorf("ages %+v, with a new name in [bootstrap]: got %q, want %q", s, got, Named)
+					want := Named
+					if state == Good {
+						want = OwnState
+					}
+					if got := Choose(f).Source; got != want {
+						t.Errorf("ages %+v, with a new name in [bootstrap]: got %q, want %q", s, got, want)
 					}
 				}
 			})
 		}
+	}
+}
+
+func TestANewSourceCostsNoLogThatAnOwnSnapshotContinues(t *testing.T) {
+	own := Snapshot{Path: "own", Block: head - 1200, Own: true}
+	f := Facts{State: Missing, Log: prunedLog, Snapshots: []Snapshot{own}, Initial: Initial{Source: Named, New: true}}
+	if got := outcome(Choose(f)); got != "own" {
+		t.Errorf("got %q, want the node's own snapshot with its log", got)
 	}
 }
 
