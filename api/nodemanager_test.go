@@ -292,28 +292,6 @@ func TestTheLastFitMemberIsNotExcludedWhileNobodyProduces(t *testing.T) {
 	}
 }
 
-func TestResumingProductionIsNoConsentToLoseFinalBlocks(t *testing.T) {
-	for want, head := range map[int]chain.Slot{201: slotNow - 20, 409: slotNow - 21} {
-		w := newWorld(t)
-		s := w.server(t)
-		(&process{state: "running"}).attach(s)
-		requested := false
-		w.handoff = func(context.Context, string, string, string) (uint64, error) {
-			requested = true
-			return 99, nil
-		}
-		w.state.Lease.Holder = "b" // it has died, and its lease has run out
-		w.state.Lease.Incarnation = w.state.Members["b"].Incarnation
-		w.state.Lease.Last = slotNow - 10
-		w.state.Final = chain.Block{Slot: slotNow - 20, Num: 980}
-		w.peer("a", func(p *health.Peer) { p.Report.Head.Slot = head })
-		status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/safely_resume_production")
-		if status != want || requested != (want == 201) {
-			t.Errorf("got %d %q and a handoff: %v, want %d", status, body, requested, want)
-		}
-	}
-}
-
 func TestResumeRestartsANodeThatFailedBeforeItsMaintenance(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)

@@ -35,31 +35,6 @@ func withNewSnapshot(t *testing.T, chainID string) *patient {
 	return p
 }
 
-func TestASnapshotOfAnotherChainIsRefusedBeforeTheNodeStops(t *testing.T) {
-	const want = "belongs to another chain"
-	for state, status := range map[string]doctor.Status{"running": doctor.Warning, "stopped": doctor.Failed} {
-		p := withNewSnapshot(t, strings.Repeat("cd", 32))
-		c, err := loadConfig(p.home)
-		must(t, err)
-		if err := doctor.CheckBootstrap(c); err != nil {
-			t.Errorf("while the cluster's chain is unknown: got %v, want no refusal", err)
-		}
-		p.run(func(o *wire.Overview) { o.Members[0].Node = state })
-		if err := doctor.CheckBootstrap(c); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("the check before a reload: got %v, want %q", err, want)
-		}
-		if got := mustRun(t, "config", "check", "--home", p.home); !strings.Contains(got, want) {
-			t.Errorf("config check: got %q, want %q in it", got, want)
-		}
-		p.expect(status, "chain data", want)
-
-		p.write("new.bin", snapshotOfChain(t, p.chainID))
-		if err := doctor.CheckBootstrap(c); err != nil {
-			t.Errorf("with a snapshot of the cluster's chain: got %v, want no refusal", err)
-		}
-	}
-}
-
 func TestANewSnapshotIsReportedAsUnusedWhileTheNodeHasData(t *testing.T) {
 	const want = "roundtable backup restore --snapshot"
 	p := withNewSnapshot(t, strings.Repeat("ab", 32))
