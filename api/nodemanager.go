@@ -20,6 +20,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/feature/downtime"
+	"roundtable/internal/feature/hostloss"
 	"roundtable/internal/lib/redact"
 )
 
@@ -298,9 +299,6 @@ func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
 	if o, ok := state.HandoffOf(s.cfg.Self); ok && o.Handoff.To == s.cfg.Self {
 		c.operation = o.ID
 	} else if state.Lease.Open() && !s.isHolder(state) {
-		if err := s.checkHasFinalBlock(state); err != nil {
-			return c, err
-		}
 		if c.operation, err = s.startSafeHandoff(r, s.cfg.Self); err != nil {
 			return c, err
 		}
@@ -322,22 +320,11 @@ func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
 	return c, nil
 }
 
-// checkHasFinalBlock refuses to move a vacant lease to this member if its node lacks our last final block. A handoff
-// would count as an operator's consent to give up that block, which a script's resume is not [L17].
-func (s *Server) checkHasFinalBlock(state *fsm.State) error {
-	l := state.Lease
-	holderCanSign := l.Last >= chain.SlotAt(s.cfg.Now().UnixMilli()) && state.Members[l.Holder].Incarnation == l.Incarnation
-	own := s.cfg.Cluster.Peers()[s.cfg.Self].Report
-	hasBlock := !own.Forked && own.Head.Slot >= state.Final.Slot
-	if holderCanSign || hasBlock {
-		return nil
-	}
-	return conflict(fsm.ErrHandoff.Rule, "the node lacks our last final block",
-		"start a node with newer data; to abandon those blocks, as in an agreed rollback, run: roundtable handoff "+s.cfg.Self)
-}
-
 // haltNode moves production away, puts this member into maintenance, and stops its node.
 func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
+	if err := s.checkChainWithoutNode(); err != nil {
+		return c, err
+	}
 	if c.operation, err = s.moveProductionAway(r); err != nil {
 		return c, err
 	}
@@ -358,6 +345,20 @@ func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
 		return s.node().State == "stopped", nil
 	}
 	return c, nil
+}
+
+// checkChainWithoutNode refuses to stop this member's node while it is the producing node's only link to the chain.
+func (s *Server) checkChainWithoutNode() error {
+	if s.node().State != "running" {
+		return nil
+	}
+	c := hostloss.Cluster{State: s.state(), Peers: s.cfg.Cluster.Peers(), Candidates: s.cfg.Control.Candidates()}
+	risk := hostloss.Warning(c.Without(s.cfg.Self), hostloss.Chain)
+	if risk == "" {
+		return nil
+	}
+	return conflict(operations.ErrRestart.Rule, "without the node of "+s.cfg.Self+", "+risk,
+		"first connect the other nodes to a p2p peer outside of the cluster; see: roundtable status")
 }
 
 // undoHalt withdraws a halt, and returns this member's maintenance to what it was before.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -385,5 +384,30 @@ func TestAFailedCommandsTextShowsNoPassword(t *testing.T) {
 	_, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/maintenance?sync=true")
 	if strings.Contains(body, "correct-horse") || !strings.Contains(body, "cannot reach") {
 		t.Errorf("got %q, want the error without the password", body)
+	}
+}
+
+func TestMaintenanceDoesNotStopTheHoldersOnlyLinkToTheChain(t *testing.T) {
+	for want, holdersPeers := range map[int][]uint32{http.StatusCreated: {3, 4}, http.StatusConflict: nil} {
+		w := newWorld(t)
+		w.apply(t, fsm.PutRound{Version: 8, Schedule: []string{"alice", "other"}, Window: slotNow.Window(),
+			Producers: map[string]fsm.ProducerRound{"alice": {State: fsm.ProducingNow, InSchedule: true}}})
+		for id, links := range map[string]health.Links{
+			"a": {Members: []string{"b", "c"}, Outside: holdersPeers},
+			"b": {Members: []string{"a", "c"}, Outside: []uint32{1, 2}},
+			"c": {Members: []string{"a", "b"}},
+		} {
+			w.peer(id, func(p *health.Peer) { p.Report.Reach = &health.Reach{Links: &links} })
+		}
+		s := w.server(t, func(c *Config) { c.Self = "b" })
+		node := &process{state: "running"}
+		node.attach(s)
+		status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/maintenance")
+		node.mu.Lock()
+		halted := len(node.halts) > 0
+		node.mu.Unlock()
+		if status != want || halted != (want == http.StatusCreated) || s.self().Maintenance != halted {
+			t.Errorf("got %d %q and halted = %t, want %d", status, body, halted, want)
+		}
 	}
 }
