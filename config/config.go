@@ -156,7 +156,7 @@ type Signer struct {
 	Kind string `toml:"kind" change:"manager"`
 	// for kind = "file": file with the private keys, one per line, mode 0600; default: `keys` in the home
 	KeyFile string   `toml:"key_file" change:"manager" secret:"file"`
-	URL     string   `toml:"url" change:"manager" secret:"url"` // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
+	URL     string   `toml:"url" change:"manager" secret:"url"` // for kind = "keosd": unix:///path/keosd.sock; or https://host:port or http://127.0.0.1:port, which jobs can reach too
 	Timeout Duration `toml:"timeout" change:"manager"`          // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
 }
 
