@@ -219,6 +219,45 @@ func TestARefusedTransactionIsSentUntilItIsAccepted(t *testing.T) {
 	})
 }
 
+func TestItIsNotSentAgainOnceTheProducerIsBack(t *testing.T) {
+	const withSavanna, withoutSavanna = 2, 330
+	for _, tc := range []struct {
+		name     string
+		lag      int
+		produces func(string, chain.Slot) bool
+		want     int
+	}{
+		{"it stays down", withoutSavanna, allButUs, 1},
+		{"it is back, with Savanna", withSavanna, everybody, 0},
+		{"it is back, without Savanna", withoutSavanna, everybody, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.set(func() { w.lag = tc.lag })
+				a := w.api()
+				a.refuse = errors.New("503")
+				w.start(a)
+				w.produce(allButUs)
+				w.passWindows(rounds + 2)
+				var nextWindow chain.Slot
+				var tried int
+				w.set(func() {
+					tried = len(a.sent)
+					nextWindow, _ = (w.slot.WindowLast() + 1).Next(w.schedule, func(p string) bool { return p == "bp" })
+				})
+				if tried == 0 {
+					t.Fatal("no transaction was refused")
+				}
+				w.produce(tc.produces)
+				time.Sleep(time.Until(time.UnixMilli(nextWindow.UnixMilli())) + time.Second)
+				w.set(func() { a.refuse = nil })
+				w.passWindows(2)
+				w.expectSent(tc.want)
+			})
+		})
+	}
+}
+
 func TestALostTransactionIsRepeatedUnchanged(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.api()
