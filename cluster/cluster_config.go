@@ -31,6 +31,9 @@ type Config struct {
 	// exists, to revoke that permission permanently; it may be nil.
 	Found   bool
 	Founded func() error
+	// Founding is called before this member writes a new group's first entry, and again if that was interrupted. Unlike
+	// Founded, it is never called for a member that joins. It may be nil.
+	Founding func() error
 
 	TLS        Credentials // nil means plaintext, on loopback only
 	GossipKeys [][]byte    // 32 bytes each; the first encrypts, all decrypt. None: plaintext, loopback only
@@ -112,6 +115,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(err error) { panic(err) }
+	}
+	if c.Founding == nil {
+		c.Founding = func() error { return nil }
 	}
 	if c.Founded == nil {
 		c.Founded = func() error { return nil }

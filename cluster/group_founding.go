@@ -115,6 +115,9 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 		if err != nil {
 			return false, fmt.Errorf("cluster: save the raft group's id: %w", err)
 		}
+		if err := c.cfg.Founding(); err != nil {
+			return false, fmt.Errorf("cluster: found: %w", err)
+		}
 	case !h.existing:
 		if err := c.markFilling(); err != nil {
 			return false, err
@@ -224,6 +227,9 @@ func (c *Cluster) foundWhileRunning() error {
 	}
 	// From here on other members' streams are refused, so that raft's state stays empty.
 	if err := c.stores.Stable.Set(fillingKey, nil); err != nil {
+		return fmt.Errorf("cluster: found: %w", err)
+	}
+	if err := c.cfg.Founding(); err != nil {
 		return fmt.Errorf("cluster: found: %w", err)
 	}
 	if err := c.wait(c.ctx, func() raft.Future { return c.raft.BootstrapCluster(c.soloConfiguration()) }); err != nil {

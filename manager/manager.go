@@ -427,6 +427,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		ID: c.Manager.ID, Incarnation: m.incarnation, Dir: c.RaftDir(), API: c.APIURL(), Name: c.Cluster.Name,
 		RaftBind: c.Manager.Raft, RaftAdvertise: c.RaftAddr(), GossipBind: c.Manager.Gossip, GossipAdvertise: c.GossipAddr(), Join: c.Manager.Join,
 		Found: m.createsCluster, Founded: func() error { return markFounded(c.Manager.Home) },
+		Founding:   m.markTokensDue,
 		GossipKeys: m.gossipKeys, Heartbeat: c.Raft.Heartbeat.D(), Election: c.Raft.Election.D(),
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
 		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.giveUp, Now: m.opts.Now, Log: m.log,

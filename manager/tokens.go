@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"roundtable/cluster"
@@ -18,6 +19,10 @@ import (
 
 // tokensFile holds the hashes of the tokens created by init until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
+
+// tokensDueFile exists in the raft folder from the founding until the initial tokens are stored. tokensFile alone
+// proves nothing: a home that is copied from its seed again has it too, and its tokens may have been revoked since.
+const tokensDueFile = "tokens-due"
 
 const seedRetryInterval = time.Second
 
@@ -48,11 +53,20 @@ func readInitialTokens(home string) ([]fsm.Token, error) {
 	return list, nil
 }
 
-// seedTokens adds the initial tokens to the state and removes their file. Adding a token is idempotent, so seeding can
-// safely be interrupted at any point.
+// markTokensDue is called when this member founds the cluster.
+func (m *manager) markTokensDue() error {
+	if _, err := os.Stat(filepath.Join(m.cfg.Manager.Home, tokensFile)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return durable.Write(m.tokensDuePath(), nil)
+}
+
+func (m *manager) tokensDuePath() string { return filepath.Join(m.cfg.RaftDir(), tokensDueFile) }
+
+// seedTokens adds the initial tokens to the state if this member has founded the cluster, and removes their file.
+// Adding a token is idempotent, so seeding can safely be interrupted at any point.
 func (m *manager) seedTokens() {
-	home := m.cfg.Manager.Home
-	list, err := readInitialTokens(home)
+	list, err := readInitialTokens(m.cfg.Manager.Home)
 	if err != nil {
 		m.log.Error("cannot read the initial tokens; the manager's local socket works without a token", "err", err)
 	}
@@ -63,14 +77,12 @@ func (m *manager) seedTokens() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if !m.proposeTokens(ctx, list) {
+		if !m.retryStoringTokens(ctx, list) {
 			return
 		}
-		if err := errors.Join(os.Remove(filepath.Join(home, tokensFile)), durable.Sync(home)); err != nil {
+		if err := m.removeTokenFiles(); err != nil {
 			m.log.Warn("cannot remove tokens.json", "err", err)
-			return
 		}
-		m.log.Info("the initial tokens are stored in the cluster's state", "tokens", len(list))
 	}()
 	m.stack.push("tokens", time.Second, func(context.Context) error {
 		cancel()
@@ -79,19 +91,30 @@ func (m *manager) seedTokens() {
 	})
 }
 
-// proposeTokens adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
-// On error of any other kind it tries again.
-func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
+// removeTokenFiles removes the mark first, so that it never applies to a later tokensFile.
+func (m *manager) removeTokenFiles() error {
+	for _, file := range []string{m.tokensDuePath(), filepath.Join(m.cfg.Manager.Home, tokensFile)} {
+		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := durable.Sync(filepath.Dir(file)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retryStoringTokens calls storeTokens until it succeeds. It returns false if ctx ends or a token is refused.
+func (m *manager) retryStoringTokens(ctx context.Context, list []fsm.Token) bool {
 	retry := time.NewTicker(seedRetryInterval)
 	defer retry.Stop()
 	last := ""
-	for len(list) > 0 {
-		_, err := m.control.Change(ctx, fsm.PutToken{Token: list[0]}, "")
+	for {
+		err := m.storeTokens(ctx, list)
 		var refusal *fsm.Refusal
 		switch {
 		case err == nil:
-			list = list[1:]
-			continue
+			return true
 		case errors.As(err, &refusal):
 			m.log.Error("the initial tokens were rejected; the manager's local socket works without a token",
 				"err", err, "hint",
@@ -107,5 +130,37 @@ func (m *manager) proposeTokens(ctx context.Context, list []fsm.Token) bool {
 		case <-retry.C:
 		}
 	}
-	return true
+}
+
+// storeTokens adds the tokens to the state, if they are due.
+func (m *manager) storeTokens(ctx context.Context, list []fsm.Token) error {
+	if err := m.cluster.Barrier(ctx); err != nil { // until then, this member may still found a cluster
+		return err
+	}
+	_, err := os.Stat(m.tokensDuePath())
+	if errors.Is(err, fs.ErrNotExist) {
+		m.log.Info("ignoring tokens.json: the initial tokens are stored only when a cluster is founded")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, token := range list {
+		if state, _ := m.cluster.View(); mayBeRevoked(state, token.ID) {
+			continue
+		}
+		if _, err := m.control.Change(ctx, fsm.PutToken{Token: token}, ""); err != nil {
+			return err
+		}
+	}
+	m.log.Info("the initial tokens are stored in the cluster's state", "tokens", len(list))
+	return nil
+}
+
+// mayBeRevoked reports whether the history leaves open that a token was revoked. The cluster goes on without a founder
+// that was interrupted while it stored the tokens.
+func mayBeRevoked(s *fsm.State, id string) bool {
+	events, complete := s.Recent()
+	isRevocation := func(e fsm.Event) bool { return e.Kind == "token.removed" && e.Subject == id }
+	return !complete || slices.ContainsFunc(events, isRevocation)
 }
