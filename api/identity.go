@@ -34,9 +34,9 @@ type Identity struct {
 	OnHost bool   // the client is on the manager's host and owns its home; always true in a sandbox
 }
 
-// identify authenticates the client by the local socket, a token, the web page's cookie or a certificate, in that
-// order. A request without credentials is anonymous, but one with a bad token is refused. A removed member no longer
-// learns of revoked tokens, so it accepts only local clients.
+// identify authenticates the client by the local socket, a token or a certificate, in that order. A request without
+// credentials is anonymous, but one with a bad token is refused. A removed member no longer learns of revoked tokens,
+// so it accepts only local clients.
 func (s *Server) identify(r *http.Request) (Identity, error) {
 	if uid, ok := localUser(r); ok {
 		return Identity{Actor: fmt.Sprintf("local:%d", uid), Role: wire.Admin, OnHost: true}, nil
@@ -51,9 +51,6 @@ func (s *Server) identify(r *http.Request) (Identity, error) {
 	}
 	if header := r.Header["Authorization"]; len(header) > 0 {
 		return s.identifyByToken(header)
-	}
-	if token := sessionToken(r); token != "" {
-		return s.identifyByToken([]string{"Bearer " + token})
 	}
 	if id := security.Peer(r.TLS); id != "" {
 		return s.identifyByCertificate(id, r.TLS.PeerCertificates[0])

@@ -13,6 +13,7 @@ import (
 // getPage serves the web page to a browser, and the API's entry points to any other client.
 func getPage(w http.ResponseWriter, r *Request) error {
 	setWriteDeadline(w, writeTimeout)
+	expireTokenCookies(w, r.Request)
 	if web.Wanted(r.Request) && web.Serve(w, r.Request, "") {
 		return nil
 	}
@@ -33,11 +34,16 @@ func getPageFile(w http.ResponseWriter, r *Request) error {
 }
 
 func getSession(r *Request) (Response, error) {
-	login := len(r.Header["Authorization"]) == 0 && sessionToken(r.Request) != ""
-	return Response{Body: wire.Session{Actor: r.client.Actor, Role: r.client.Role, Login: login}}, nil
+	return Response{Body: sessionOf(r.client)}, nil
 }
 
-// postSession checks the token from the page's form and stores it in a cookie that scripts cannot read.
+func sessionOf(client Identity) wire.Session {
+	hasToken := !client.OnHost && client.Member == ""
+	return wire.Session{Actor: client.Actor, Role: client.Role, Login: hasToken}
+}
+
+// postSession checks the token from the page's form. Browsers send a cookie to every port of a host, so none is set:
+// the page keeps the token, and sends it with each request.
 func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 	var body wire.SessionRequest
 	if err := r.Decode(&body); err != nil {
@@ -52,49 +58,31 @@ func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 	if err != nil {
 		return s.throttleFailure(r.Request, err)
 	}
-	login := !client.OnHost // in a sandbox and on the local socket the token was not checked
-	if login {
-		http.SetCookie(w, sessionCookie(r.Request, cookieNames(r.Request)[0], token, 0))
-	}
-	write(w, http.StatusOK, wire.Session{Actor: client.Actor, Role: client.Role, Login: login})
+	write(w, http.StatusOK, sessionOf(client))
 	return nil
 }
 
-// deleteSession clears the cookie. The token stays valid.
+// deleteSession has nothing to end on the server. The token stays valid.
 func deleteSession(w http.ResponseWriter, r *Request) error {
-	for _, name := range cookieNames(r.Request) {
-		if _, err := r.Cookie(name); err == nil {
-			http.SetCookie(w, sessionCookie(r.Request, name, "", -1))
-		}
-	}
+	expireTokenCookies(w, r.Request)
 	write(w, http.StatusOK, struct{}{})
 	return nil
 }
 
-func sessionCookie(r *http.Request, name, token string, maxAge int) *http.Cookie {
-	return &http.Cookie{
-		Name: name, Value: token, Path: "/", MaxAge: maxAge,
-		HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
-	}
-}
-
-// cookieNames returns the session cookie's name, followed by the name that older versions used. Browsers share cookies
-// between the ports of a host, so the name includes the port in case another cluster runs there. The __Host- prefix
-// keeps sibling hosts and non-TLS pages from replacing the cookie.
-func cookieNames(r *http.Request) []string {
-	name := "roundtable"
+// expireTokenCookies deletes the cookies in which older versions kept the token. A browser would otherwise go on
+// sending them to the host's other ports.
+func expireTokenCookies(w http.ResponseWriter, r *http.Request) {
+	prefix := "roundtable"
 	if r.TLS != nil {
-		name = "__Host-" + name
+		prefix = "__Host-" + prefix
 	}
 	port := (&url.URL{Host: r.Host}).Port()
-	return []string{name + "-" + cmp.Or(port, "default"), name}
-}
-
-func sessionToken(r *http.Request) string {
-	for _, name := range cookieNames(r) {
-		if c, err := r.Cookie(name); err == nil {
-			return c.Value
+	for _, name := range []string{prefix + "-" + cmp.Or(port, "default"), prefix} {
+		if _, err := r.Cookie(name); err != nil {
+			continue
 		}
+		http.SetCookie(w, &http.Cookie{
+			Name: name, Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
+		})
 	}
-	return ""
 }

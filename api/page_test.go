@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"net/http"
-	"net/http/cookiejar"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -32,77 +31,40 @@ func browse(s *Server, method, path, body string, kept []*http.Cookie, header ma
 	return w
 }
 
-func TestLogin(t *testing.T) {
-	w := newWorld(t)
-	s, tokens := authServer(t, w)
-	in := browse(s, http.MethodPost, "/session", `{"token":" `+tokens[wire.Read]+`"}`, nil, nil)
-	cookies := in.Result().Cookies()
-	if in.Code != http.StatusOK || len(cookies) != 1 {
-		t.Fatalf("%d %s, cookies %v", in.Code, in.Body, cookies)
-	}
-	if c := cookies[0]; c.Name != "__Host-roundtable-9080" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode ||
-		c.Path != "/" || c.Domain != "" || c.Value != tokens[wire.Read] {
-		t.Errorf("the cookie is %v", c)
-	}
-	if strings.Contains(in.Body.String(), tokens[wire.Read]) {
-		t.Error("a script can read the token")
-	}
-	var who wire.Session
-	if got := browse(s, http.MethodGet, "/session", "", cookies, nil); json.Unmarshal(got.Body.Bytes(), &who) != nil ||
-		who != (wire.Session{Actor: "token:read", Role: wire.Read, Login: true}) {
-		t.Errorf("the session is %d %s", got.Code, got.Body)
-	}
-	if got := browse(s, http.MethodGet, "/cluster", "", cookies, nil); got.Code != http.StatusOK {
-		t.Errorf("the cluster: %d %s", got.Code, got.Body)
-	}
-	if got := browse(s, http.MethodPost, "/cluster/maintenance", `{"on":true}`, cookies, nil); got.Code != http.StatusForbidden {
-		t.Errorf("a change with the role read: %d %s", got.Code, got.Body)
-	}
-	out := browse(s, http.MethodDelete, "/session", "", cookies, nil)
-	if left := out.Result().Cookies(); len(left) != 1 || left[0].Name != cookies[0].Name || left[0].MaxAge >= 0 || left[0].Value != "" {
-		t.Errorf("after the logout the browser keeps %v", left)
-	}
-}
-
-func TestLoginsToTwoPortsOfAHost(t *testing.T) {
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	expect := func(want int, s *Server, method, address, body string) {
-		t.Helper()
-		r, w := httptest.NewRequest(method, address, strings.NewReader(body)), httptest.NewRecorder()
-		for _, c := range jar.Cookies(r.URL) {
-			r.AddCookie(c)
-		}
-		s.ServeHTTP(w, r)
-		jar.SetCookies(r.URL, w.Result().Cookies())
-		if w.Code != want {
-			t.Errorf("%s %s: got %d %s, want %d", method, address, w.Code, w.Body, want)
-		}
-	}
-	const mainURL, testURL = "https://m1.example.org:9080", "https://m1.example.org:9081"
-	mainnet, mainTokens := authServer(t, newWorld(t))
-	testnet, testTokens := authServer(t, newWorld(t))
-	expect(http.StatusOK, mainnet, http.MethodPost, mainURL+"/session", `{"token":"`+mainTokens[wire.Read]+`"}`)
-	expect(http.StatusOK, testnet, http.MethodPost, testURL+"/session", `{"token":"`+testTokens[wire.Read]+`"}`)
-	expect(http.StatusOK, mainnet, http.MethodGet, mainURL+"/cluster", "")
-	expect(http.StatusOK, testnet, http.MethodGet, testURL+"/cluster", "")
-	expect(http.StatusOK, testnet, http.MethodDelete, testURL+"/session", "")
-	expect(http.StatusUnauthorized, testnet, http.MethodGet, testURL+"/cluster", "")
-	expect(http.StatusOK, mainnet, http.MethodGet, mainURL+"/cluster", "")
-}
-
-// A wall screen stays logged in across an upgrade.
-func TestCookieOfAnOlderVersion(t *testing.T) {
+func TestLoginSetsNoCookie(t *testing.T) {
 	s, tokens := authServer(t, newWorld(t))
-	old := []*http.Cookie{{Name: "__Host-roundtable", Value: tokens[wire.Read]}}
-	if got := browse(s, http.MethodGet, "/cluster", "", old, nil); got.Code != http.StatusOK {
-		t.Errorf("%d %s", got.Code, got.Body)
+	want := wire.Session{Actor: "token:read", Role: wire.Read, Login: true}
+	header := map[string]string{"Authorization": "Bearer " + tokens[wire.Read]}
+	for name, got := range map[string]*httptest.ResponseRecorder{
+		"the login":   browse(s, http.MethodPost, "/session", `{"token":" `+tokens[wire.Read]+`"}`, nil, nil),
+		"the session": browse(s, http.MethodGet, "/session", "", nil, header),
+	} {
+		var who wire.Session
+		if err := json.Unmarshal(got.Body.Bytes(), &who); err != nil || who != want {
+			t.Errorf("%s: %d %s", name, got.Code, got.Body)
+		}
+		if cookies := got.Result().Cookies(); len(cookies) > 0 {
+			t.Errorf("%s sets the cookies %v", name, cookies)
+		}
 	}
-	cleared := browse(s, http.MethodDelete, "/session", "", old, nil).Result().Cookies()
-	if len(cleared) != 1 || cleared[0].Name != old[0].Name || cleared[0].MaxAge >= 0 {
-		t.Errorf("the logout sets %v", cleared)
+}
+
+func TestCookieOfAnOlderVersionIsRefusedAndDeleted(t *testing.T) {
+	s, tokens := authServer(t, newWorld(t))
+	for _, name := range []string{"__Host-roundtable", "__Host-roundtable-9080"} {
+		kept := []*http.Cookie{{Name: name, Value: tokens[wire.Read]}, {Name: "grafana_session", Value: "x"}}
+		if got := browse(s, http.MethodGet, "/cluster", "", kept, nil); got.Code != http.StatusUnauthorized {
+			t.Errorf("%s: %d %s", name, got.Code, got.Body)
+		}
+		for _, got := range []*httptest.ResponseRecorder{
+			browse(s, http.MethodGet, "/", "", kept, map[string]string{"Accept": "text/html"}),
+			browse(s, http.MethodDelete, "/session", "", kept, nil),
+		} {
+			set := got.Result().Cookies()
+			if len(set) != 1 || set[0].Name != name || set[0].Value != "" || set[0].MaxAge >= 0 || !set[0].Secure {
+				t.Errorf("%s: the answer sets %v", name, set)
+			}
+		}
 	}
 }
 
@@ -131,24 +93,25 @@ func TestRefusedLoginIsExplainedAndRateLimited(t *testing.T) {
 	}
 }
 
-// Browsers also send the cookie from pages on the host's other ports.
-func TestCookieIsUselessToOtherSites(t *testing.T) {
+func TestOtherSitesCannotChangeAnything(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := authServer(t, w)
-	cookies := browse(s, http.MethodPost, "/session", `{"token":"`+tokens[wire.Admin]+`"}`, nil, nil).Result().Cookies()
+	bearer := "Bearer " + tokens[wire.Admin]
 	for name, header := range map[string]map[string]string{
 		"another site": {"Sec-Fetch-Site": "cross-site"}, "another port": {"Sec-Fetch-Site": "same-site"},
 		"an old browser": {"Sec-Fetch-Site": "", "Origin": "https://m1.example.org:8443"},
 	} {
+		header["Authorization"] = bearer
 		for _, path := range []string{"/cluster/maintenance", "/cluster/handoff", "/session"} {
 			s.limiters.forget()
-			if got := browse(s, http.MethodPost, path, `{"on":true}`, cookies, header); got.Code != http.StatusForbidden ||
+			if got := browse(s, http.MethodPost, path, `{"on":true}`, nil, header); got.Code != http.StatusForbidden ||
 				!strings.Contains(got.Body.String(), "cross_origin") {
 				t.Errorf("%s, %s: %d %s", name, path, got.Code, got.Body)
 			}
 		}
 	}
-	if got := browse(s, http.MethodPost, "/cluster/maintenance", `{"on":true}`, cookies, nil); got.Code != http.StatusOK {
+	own := map[string]string{"Authorization": bearer}
+	if got := browse(s, http.MethodPost, "/cluster/maintenance", `{"on":true}`, nil, own); got.Code != http.StatusOK {
 		t.Errorf("the page itself: %d %s", got.Code, got.Body)
 	}
 	state, _ := w.View()

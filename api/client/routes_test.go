@@ -22,7 +22,7 @@ func untyped(method, path string) bool {
 		return true
 	case "/", "/page/{name}", "/health", "/openapi.yaml", "/debug/pprof/", "/debug/pprof/{name}": // for people and tools
 		return true
-	case "/session": // the web page's cookie
+	case "/session": // the web page's login
 		return method != http.MethodGet
 	}
 	// The routes that imitate another node manager duplicate those under /cluster.

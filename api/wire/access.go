@@ -50,5 +50,5 @@ type SessionRequest struct {
 type Session struct {
 	Actor string `json:"actor"`
 	Role  Role   `json:"role"`
-	Login bool   `json:"login"` // authenticated by the web page's cookie, which DELETE /session clears
+	Login bool   `json:"login"` // authenticated by a token, as after a login on the web page
 }

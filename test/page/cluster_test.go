@@ -3,6 +3,7 @@ package page_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -194,9 +195,18 @@ func testLogin(t *testing.T, b *browser, c *box.Box) {
 	b.awaitText("logout", "Log out") // the role is known from here on
 	b.expectNone("a read-only user has buttons",
 		`return [...document.querySelectorAll('.card button')].filter(b => b.checkVisibility()).map(b => b.textContent)`)
-	b.expectNone("a script can read the cookie", `return document.cookie ? [document.cookie.slice(0, 20)] : []`)
+	var cookies []struct{ Name string }
+	b.call(http.MethodGet, "/cookie", nil, &cookies)
+	if len(cookies) > 0 {
+		t.Errorf("the browser sends the cookies %v to the host's other ports", cookies)
+	}
+	b.open(c.Members[1].API) // another port of the same host
+	b.awaitText("login-why", "Log in with a token")
+	b.open(c.Members[0].API)
+	b.awaitText("logout", "Log out")
 	b.click("Log out", "")
 	b.awaitText("login-why", "Log in with a token")
+	b.expectNone("the tab keeps something after the logout", `return Object.keys(sessionStorage)`)
 }
 
 // dashboard runs the command, which knows one member and learns the others, and returns the address that it prints.

@@ -1,6 +1,6 @@
 // The page's main loop: it polls the cluster once a second and renders the result.
 import {$, make, manualURL, setText, syncRows, setAttr, setVisible} from './dom.js'
-import {pageVersion, request} from './request.js'
+import {hasKey, pageVersion, request} from './request.js'
 import {chainName} from './chains.js'
 import {formatTime, now, syncClock} from './clock.js'
 import {producers} from './production.js'
@@ -68,8 +68,8 @@ async function pollSession() {
     return
   }
   setRole(session.role)
-  servedByMember = session.login
-  setVisible($('logout'), session.login)
+  servedByMember = session.login && !hasKey() // roundtable dashboard sends a token of its own
+  setVisible($('logout'), servedByMember)
   show()
   const newest = await pageVersion().catch(() => null)
   if (version && newest && newest !== version && !dialogOpen()) location.reload()
@@ -161,7 +161,6 @@ $('more-alerts').addEventListener('click', () => {
   showAllAlerts()
   show()
 })
-addEventListener('focus', () => login.retry(poll)) // another tab may have logged in
 $('maintenance').addEventListener('click', () => confirmMaintenance(overview))
 document.addEventListener('visibilitychange', show)
 const address = new URL('tick.js', import.meta.url).href

@@ -1,6 +1,6 @@
-// The login form, for a server that requires a token. The server keeps the token in a cookie that no script can read.
+// The login form, for a server that requires a token.
 import {$, sentence, setText, setVisible} from './dom.js'
-import {hasKey, request} from './request.js'
+import {hasKey, request, setToken} from './request.js'
 
 let isOpen = false, openedAt = 0, triedAt = 0
 
@@ -50,8 +50,11 @@ export function init(done) {
   $('login-form').addEventListener('submit', async event => {
     event.preventDefault()
     const field = $('token')
+    const token = field.value.trim()
+    setToken(null) // the server would refuse the login for an old token that is no longer valid
     try {
-      await request('POST', 'session', {token: field.value.trim()})
+      await request('POST', 'session', {token})
+      setToken(token)
       field.value = ''
       close()
       done()
@@ -60,8 +63,8 @@ export function init(done) {
       field.select()
     }
   })
-  $('logout').addEventListener('click', async () => {
-    await request('DELETE', 'session').catch(() => {})
+  $('logout').addEventListener('click', () => {
+    setToken(null)
     location.reload()
   })
 }

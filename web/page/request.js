@@ -25,6 +25,27 @@ addEventListener('hashchange', event => takeKey(new URL(event.oldURL).hash))
 
 export const hasKey = () => !!key
 
+// A cookie would reach every port of this host. The tab's storage belongs to one port, and the item's name has the path
+// because a proxy may serve several clusters there.
+const tokenItem = `token ${location.pathname}`
+let token = null
+try {
+  token = sessionStorage.getItem(tokenItem)
+} catch {
+  // Without storage the page asks for the token after each reload.
+}
+
+// setToken sets the token for this tab's requests. null logs out.
+export function setToken(value) {
+  token = value
+  try {
+    if (token) sessionStorage.setItem(tokenItem, token)
+    else sessionStorage.removeItem(tokenItem)
+  } catch {
+    // Without storage the token lasts until the next reload.
+  }
+}
+
 export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
 // RequestError is a failed request. Its status is 0 if there was no response.
@@ -39,6 +60,7 @@ export class RequestError extends Error {
 
 export async function request(method, path, body, headers = {}) {
   if (key) headers['Roundtable-Key'] = key
+  if (token) headers.Authorization = `Bearer ${token}`
   if (body) headers['Content-Type'] = 'application/json'
   let response, answer
   try {
