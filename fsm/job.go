@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 )
@@ -15,6 +16,8 @@ type Job struct {
 
 	File  *JobFile          `json:"file,omitempty"`  // the file that Spec comes from; nil: added through the API
 	Files map[string]string `json:"files,omitempty"` // by member: the digest of its own file
+	// Program is a digest of the command that supplies an action's data; "": none or unknown. Since version 13.
+	Program string `json:"program,omitempty"`
 
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
 	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing (run)
@@ -86,6 +89,8 @@ type PutJob struct {
 	Due int64 `json:"due,omitempty"`
 	// File is set if the proposer read Spec from its own jobs.d. The newest version of a file wins.
 	File *JobFile `json:"file,omitempty"`
+	// Program becomes Job.Program. Since version 13.
+	Program string `json:"program,omitempty"`
 }
 
 // WithdrawJobFile records that the proposer no longer has a usable file for a job.
@@ -100,7 +105,8 @@ type SetJob struct {
 	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
 }
 
-// RemoveJob removes a job and its history. Without Force, it is refused while the job has items or an unknown outcome.
+// RemoveJob removes a job and its history, apart from its Payment. Without Force, it is refused while the job has items
+// or an unknown outcome.
 type RemoveJob struct {
 	ID    string `json:"id"`
 	Force bool   `json:"force,omitempty"`
@@ -109,6 +115,9 @@ type RemoveJob struct {
 func (PutJob) Kind() string { return "job.put" }
 
 func (c PutJob) minVersion() uint32 {
+	if c.Program != "" {
+		return paymentsSince
+	}
 	return versionIf(7, c.Spec.When.Follows != "" || len(c.Spec.MoreActions)+len(c.Spec.Action.Cosigners) > 0)
 }
 
@@ -138,9 +147,13 @@ func (c PutJob) apply(s *State, e Entry) error {
 		return err
 	}
 	j, known := s.Jobs[c.Spec.ID]
+	old := j
 	if c.File != nil {
 		j.Files = withKey(j.Files, e.By, c.File.Digest)
 		if j.File != nil && !j.Orphaned() && (j.HasFile(e.By) || c.File.Modified <= j.File.Modified) {
+			if j.HasFile(e.By) { // the file may date from before version 13
+				j.Program = cmp.Or(c.Program, j.Program)
+			}
 			s.putJob(j)
 			return nil
 		}
@@ -174,11 +187,13 @@ func (c PutJob) apply(s *State, e Entry) error {
 	}
 	j.Spec = c.Spec
 	j.File = c.File
+	j.Program = c.Program
 	j.Revision = e.Index
 	j.Actor = clip(e.Actor)
 	if !known && c.File != nil {
 		s.markPreexistingJob(&j, e)
 	}
+	s.followPayment(old, &j, e)
 	s.putJob(j)
 	s.addHistory(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
 	return nil
@@ -193,6 +208,8 @@ func (c PutJob) check(s *State, e Entry) error {
 	switch old := s.Jobs[c.Spec.ID]; {
 	case c.File != nil && (!fromMember || c.File.Digest == "" || len(c.File.Digest) > maxJobDigest):
 		return ErrJob.with("only a member can offer a job file, and the digest can have at most %d bytes", maxJobDigest)
+	case len(c.Program) > maxJobDigest:
+		return ErrJob.with("the digest of a program can have at most %d bytes", maxJobDigest)
 	case c.File == nil && c.Spec.HasProgram:
 		return ErrJobProgram.with("%q", c.Spec.ID)
 	case c.File == nil && len(old.Files) > 0:
@@ -297,6 +314,7 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 	case len(j.Items) > 0:
 		return ErrJobInUse.with("%q has %d items that would never be cleaned up", c.ID, len(j.Items))
 	}
+	s.rememberPayment(j, e)
 	s.Jobs = without(s.Jobs, c.ID)
 	s.addHistory(e, "job.removed", c.ID, "")
 	return nil

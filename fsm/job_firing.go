@@ -232,6 +232,9 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	}
+	if err := s.checkTwins(&j, c); err != nil {
+		return err
+	}
 	mayRepeat := c.MayRepeat(j)
 	fired := j.Fired
 	t, err := c.consumeTrigger(&j, e)

@@ -27,8 +27,11 @@ func (s *State) checkFollows(spec JobSpec) error {
 	return nil
 }
 
-// queueFollowers queues a firing of each job that follows id, in the entry that records its success.
+// queueFollowers queues a firing of each job that follows id, or a twin whose run it has had, in the entry that records
+// its success.
 func (s *State) queueFollowers(id string, e Entry, block uint32, mayRepeat bool) {
 	t := Trigger{Kind: TriggerEvent, Index: e.Index, At: e.At, Block: block, Subject: id, MayRepeat: mayRepeat}
-	s.queueAll(t, func(when JobSchedule) bool { return when.Follows == id })
+	s.queueAll(t, func(when JobSchedule) bool {
+		return when.Follows != "" && (when.Follows == id || s.replacesRunOf(s.Jobs[id], when.Follows))
+	})
 }

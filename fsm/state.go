@@ -86,6 +86,9 @@ type State struct {
 
 	// Entry version 12.
 	FormerPeers []string `json:"former_peers,omitempty"` // p2p addresses that members have left, oldest first, bounded
+
+	// Entry version 13.
+	FormerPayments []Payment `json:"former_payments,omitempty"` // of removed and changed jobs, bounded
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -156,6 +156,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clo
 
 // reserve counts a proposed attempt against the limits.
 func (l *planner) reserve(j fsm.Job, d decision) {
+	l.reserveFiring(j, d)
 	if d.starts {
 		l.attempts++
 		if j.Spec.Kind == fsm.JobAction {

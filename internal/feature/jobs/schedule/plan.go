@@ -20,6 +20,8 @@ type planner struct {
 	at    time.Time
 	since time.Time // when this member became the leader; zero on other members
 
+	withProposals *fsm.State // state, as if the proposed firings of actions had been accepted
+
 	unfitReason map[string]string // by member: why its node is unfit; "" if it is synced and healthy
 	head, lib   uint32            // the highest among the fit members; 0: unknown
 	headTime    int64             // the time of head, in Unix ms
@@ -29,6 +31,7 @@ type planner struct {
 
 func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *planner {
 	l := &planner{state: s, peers: peers, at: at, unfitReason: map[string]string{}, attempts: s.RunningAttempts()}
+	l.withProposals = s
 	best := control.BestHead(s, peers)
 	for id := range s.Members {
 		l.unfitReason[id] = control.NodeUnfit(s, id, peers[id], best, at)
@@ -134,6 +137,9 @@ func (l *planner) fire(j fsm.Job) decision {
 	case len(j.Queue) > 0:
 		fire := newFire(j)
 		fire.Queued = j.Queue[0].Index
+		if d, ok := l.deferToTwin(j, fire); ok {
+			return d
+		}
 		return l.start(j, fire, j.Queue[0].At, max(j.Queue[0].Last, followedBlock(j, j.Queue[0])))
 	case j.Orphaned():
 		return decision{waitReason: reasonOrphaned, stuck: true}
@@ -208,6 +214,7 @@ func (l *planner) boundLostLog(j fsm.Job) decision {
 // chain.
 func (l *planner) fireAfterLast(j fsm.Job) decision {
 	spec, last := j.Spec, lastResult(j)
+	j.Succeeded = l.state.LastSuccess(j)
 	at := l.pauseEnd(last.Ended-last.Took, firingPause)
 	if j.Failures > 0 { // the back-off continues where the firing's attempts left off
 		pause := backoff(spec.ID, spec.Backoff, spec.Retries+j.Failures, last.Ended)
@@ -216,12 +223,16 @@ func (l *planner) fireAfterLast(j fsm.Job) decision {
 	if spec.When.After != 0 && j.Succeeded != 0 {
 		at = max(at, j.Succeeded+spec.When.After+due.Jitter(spec.ID, j.Succeeded, spec.Jitter))
 	}
-	if last.Ended == 0 {
+	if last.Ended == 0 && j.Succeeded == 0 {
 		at = 0
 	}
-	switch {
-	case l.millis() < at:
+	if l.millis() < at {
 		return decision{at: at}
+	}
+	if d, ok := l.deferToTwin(j, newFire(j)); ok {
+		return d
+	}
+	switch {
 	case !spec.HasRange():
 		return l.start(j, newFire(j), at, 0)
 	case l.lib == 0:
@@ -265,6 +276,9 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	fire := newFire(j)
 	fire.Due = j.Due
 	fire.Next = nextDue
+	if d, ok := l.deferToTwin(j, fire); ok {
+		return d
+	}
 	fire.Displaced = l.countMissedRuns(j, since, nextDue, skip)
 	if l.state.Understood(fire) != nil {
 		fire.Displaced = 0

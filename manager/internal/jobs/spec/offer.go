@@ -113,7 +113,8 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		r.listed[id] = v.job
 		r.mu.Unlock()
 		outdated := job.File != nil && !touched && (v.isFromTheFuture() || v.modified.UnixMilli() <= job.File.Modified)
-		if job.HasFile(r.cfg.Member) || outdated {
+		lacksProgram := job.HasFile(r.cfg.Member) && job.Program == "" && r.storableProgram(state, v) != ""
+		if (job.HasFile(r.cfg.Member) || outdated) && !lacksProgram {
 			return
 		}
 	}
@@ -172,10 +173,20 @@ func (r *syncRound) wasTouched(job fsm.Job, v version) bool {
 	return v.modified.After(before)
 }
 
+// storableProgram returns fsm.PutJob.Program for a file; "" until the cluster can store it.
+func (r *syncRound) storableProgram(state *fsm.State, v version) string {
+	program := v.job.programDigest(r.cfg.Dir)
+	if state.Understood(fsm.PutJob{Program: program}) != nil {
+		return ""
+	}
+	return program
+}
+
 // prepare builds a PutJob and dry-runs it locally, so that a rejected entry is not appended to the log every second.
 func (r *syncRound) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
+	put.Program = r.storableProgram(state, v)
 	var dueErr error
 	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule is unchanged
 	entry := fsm.Entry{Index: state.Index + 1, At: time.Now().UnixMilli(), By: r.cfg.Member, Command: put}
