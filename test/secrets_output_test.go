@@ -41,6 +41,7 @@ func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 	b := layOut(t, drill.Options{Secure: true, LogLevel: "debug"})
 	p := &printers{sandbox: b, random: rand.New(rand.NewPCG(seed.Get(t), 0)), secrets: map[string][]string{}}
 	settings := &leaks{sandbox: b}
+	gossipAddress := configured(t, b.Members[0], "gossip")
 	chat := new(recording)
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(chat, r.Body)
@@ -60,7 +61,7 @@ func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 		}
 	}
 	b.Up()
-	gossip := b.listenToGossip()
+	gossip := b.listenToGossip(gossipAddress)
 	b.RunOperation(box.Backup(wire.BackupRequest{Kind: "snapshot"}), time.Minute) // for the paths of the API
 	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: aPlan, Kind: "data", Every: "7d"})
 
@@ -94,7 +95,7 @@ func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 	box.Must(t, b.StartMember(standby))
 	p.awaitShown("bootstrap.script", showsLog...)
 	gossip.await(b, "gossip", "bootstrap.script", "notify.on_event")
-	chat.await(b, "the chat", "price", "backup.post_hook")
+	chat.await(b, "the chat", "price", "bootstrap.script")
 
 	places := map[string][]byte{"the support archive": b.supportBundle(b.Other(standby.ID))}
 	for _, m := range b.Members {
@@ -233,7 +234,7 @@ type gossipListener struct {
 func (l gossipListener) NotifyMsg(b []byte) { _, _ = l.heard.Write(b) }
 
 // listenToGossip joins the gossip with the cluster's key. It acknowledges no document, so it gets each again and again.
-func (b *sandbox) listenToGossip() *recording {
+func (b *sandbox) listenToGossip(address string) *recording {
 	keys, err := security.ParseGossipKeys([]byte(files.Read(b.T, b.Members[0].Files().GossipKey)))
 	box.Must(b.T, err)
 	heard := new(recording)
@@ -244,7 +245,7 @@ func (b *sandbox) listenToGossip() *recording {
 	mc.Delegate = gossipListener{haunting{[]byte(`{"r":"127.0.0.1:1"}`)}, heard}
 	list, err := memberlist.Create(mc)
 	box.Must(b.T, err)
-	_, err = list.Join([]string{configured(b.T, b.Members[0], "gossip")})
+	_, err = list.Join([]string{address})
 	box.Must(b.T, err)
 	var beats sync.WaitGroup
 	b.T.Cleanup(func() {
