@@ -1,9 +1,10 @@
 // Package compat checks that programs written against a release still compile, and that the API does not grow by
 // accident. It is a module of its own, so that the product does not depend on apidiff.
 //
-// testdata has the API of each release as compressed Go source (see snapshot.go). A file of the same name that ends in
-// ".breaks" lists the accepted incompatible changes since then. As in Go's own promise, struct literals without field
-// names are not covered.
+// Only the packages that the manual offers are checked: see isPromised. All other names change freely.
+//
+// testdata has the API of each release as compressed Go source (see snapshot.go). As in Go's own promise, struct
+// literals without field names are not covered.
 //
 // The newest release also has a file that ends in ".added". It lists each package, name, field and method that was
 // exported since then, with its reason. To freeze the working tree as a release, run in this folder:
@@ -29,6 +30,15 @@ import (
 type changes struct {
 	breaks []string // apidiff's messages
 	added  []string // new exports, such as api/wire.Member.Node; sorted
+}
+
+// promisedPackages are those on which users' programs may rely.
+var promisedPackages = []string{"api/client", "api/wire", "chain", "chain/abi", "node/reader"}
+
+// isPromised reports whether a change or a new export, which begins with its package, belongs to one of them.
+func isPromised(change string) bool {
+	path, _, _ := strings.Cut(strings.TrimPrefix(change, "(*"), ".")
+	return slices.Contains(promisedPackages, path)
 }
 
 // compare compares two snapshots. Their imports are resolved in the module in dir.

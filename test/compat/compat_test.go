@@ -57,20 +57,14 @@ func TestReleasesStillCompile(t *testing.T) {
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			found, err := compare(*tree, unpack(t, file), current)
 			must(t, err)
-			accepted := readLines(t, release+".breaks")
 			for _, change := range found.breaks {
-				// Every new log format raises the version.
-				if !slices.Contains(accepted, change) && !strings.HasPrefix(change, "fsm.EntryVersion: value changed") {
+				if isPromised(change) {
 					t.Errorf("incompatible: %s", change)
 				}
 			}
-			for _, change := range accepted {
-				if !slices.Contains(found.breaks, change) {
-					t.Errorf("remove from %s.breaks: %s", release, change)
-				}
-			}
 			if release+".added" == list {
-				for _, problem := range checkAdded(found.added, readLines(t, list)) {
+				added := slices.DeleteFunc(found.added, func(name string) bool { return !isPromised(name) })
+				for _, problem := range checkAdded(added, readLines(t, list)) {
 					t.Errorf("test/compat/%s: %s", list, problem)
 				}
 			}
