@@ -54,12 +54,17 @@ const beforeWholeLines = "ef01500"
 // beforeBlockLines is the first release with entry version 11.
 const beforeBlockLines = "05a9a45"
 
-// beforeCustomFolders is the newest release.
+// beforeCustomFolders is the last release with entry version 11.
 const beforeCustomFolders = "7710519"
+
+// newestRelease has entry version 12.
+const newestRelease = "b54aea396"
 
 func TestRollsFromEntryVersion11(t *testing.T) { rollByReloads(t, beforeBlockLines) }
 
-func TestRollsFromTheNewestRelease(t *testing.T) { rollByReloads(t, beforeCustomFolders) }
+func TestRollsFromTheNewestRelease(t *testing.T) { rollByReloads(t, newestRelease) }
+
+func TestRollsToEntryVersion12(t *testing.T) { rollByReloads(t, beforeCustomFolders) }
 
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 

@@ -19,7 +19,7 @@ const seededPackages = "manager/announce " +
 	"node/reader/internal/firehose test"
 
 // releasedCommits are those from which the suite releases upgrades.
-const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1 ef01500 05a9a45 7710519"
+const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1 ef01500 05a9a45 7710519 b54aea396"
 
 // s3Server builds the store that the custom setup and some tests need.
 const s3Server = "make -s versitygw"
@@ -101,7 +101,7 @@ var fullTier = []suite{
 	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
 		tests: []selection{
 			// These also run a reader and jobs, and allow no missed slot.
-			{packages: "test", names: "RollsFromEntryVersion11 RollsFromTheNewestRelease RollsToEntryVersion(8|9|10|11)",
+			{packages: "test", names: "RollsFromEntryVersion11 RollsFromTheNewestRelease RollsToEntryVersion(8|9|10|11|12)",
 				clusters: 2},
 			{packages: "test test/operations test/relays", names: "Rolls.*"},
 		}}}},
