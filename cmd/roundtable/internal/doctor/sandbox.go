@@ -53,7 +53,7 @@ func FindSandbox(ctx context.Context, host Host, c *config.Config) Sandbox {
 func serverMounts(ctx context.Context, socket string) (nodedirs.Mounts, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
 	if err != nil {
-		return nil, nil //nolint:nilerr // no manager runs
+		return nil, nil // no manager runs
 	}
 	defer conn.Close()
 	raw, err := conn.(*net.UnixConn).SyscallConn()
