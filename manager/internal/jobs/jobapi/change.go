@@ -233,6 +233,10 @@ func (s *server) remove(r *api.Request) (api.Response, error) {
 	}
 	force := text == "true"
 	index, err := s.change(r, force, func(j fsm.Job) (fsm.Command, error) {
+		if !force && s.state().ForgetsPayment(j, s.now().UnixMilli()) {
+			return nil, refuse(fsm.ErrJobInUse,
+				"until the upgrade is finalized, %q would be forgotten, and would pay at once if it were added again", j.Spec.ID)
+		}
 		return fsm.RemoveJob{ID: j.Spec.ID, Force: force}, nil
 	})
 	return api.Response{Body: wire.Removed{Index: index, ID: r.PathValue("id")}}, err
