@@ -1823,6 +1823,7 @@ components:
         hint: {type: string, description: A command to run}
         link: {type: string, description: "Link into the manual, relative to docs/"}
         cause: {type: string, description: "The code of another current alert, which explains this one"}
+        command: {type: string, description: "The command that `text` ends with. Read `text` before running it"}
     HostLoss:
       type: object
       description: "What the cluster would lack if one member's host died now."
@@ -2130,7 +2131,7 @@ components:
         dropped: {type: array, items: {$ref: "#/components/schemas/DroppedFirings"}, description: "Newest first"}
         firing: {$ref: "#/components/schemas/JobFiring"}
         cursor: {type: integer, format: int64, description: "Every block of the range up to this one is done"}
-        state: {nullable: true, description: "Any JSON, from the last report that had one"}
+        state: {nullable: true, description: "Any JSON, from the last report that had one. Omitted for the role `read`"}
         counts: {$ref: "#/components/schemas/JobCounts"}
         failures: {type: integer, description: "Failed runs since the last success"}
         succeeded: {type: string, description: "When the last successful run ended"}
@@ -2213,7 +2214,7 @@ components:
       properties:
         number: {type: integer, format: int64, description: "0 for the removal of an item"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
-        subject: {type: string, description: "The event's subject, or the item's name"}
+        subject: {type: string, description: "The event's subject, or the item's name, which is `***` for the role `read`"}
         due: {type: string, description: "When the run was due or requested"}
         started: {type: string}
         from: {type: integer, format: int64}
@@ -2317,7 +2318,7 @@ components:
       type: object
       required: [place, size, created]
       properties:
-        place: {type: string, description: "Where the item is: a path in the job's folder on `member`, or any other text, such as a URL"}
+        place: {type: string, description: "Where the item is: a path in the job's folder on `member`, or any other text, such as a URL. `***` for the role `read`"}
         member: {type: string, description: "Omitted: it is not a file on a member"}
         size: {type: integer, format: int64}
         from: {type: integer, format: int64}

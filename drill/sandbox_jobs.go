@@ -47,6 +47,7 @@ data = { from = "%[1]s", to = "alice", quantity = "0.0001 SYS", memo = "" }
 
 [command]
 run = ["date"]
+allow_unconfined = true # a sandbox has no real keys, and must work without Landlock
 `
 )
 

@@ -52,7 +52,7 @@ type Job struct {
 
 	Firing *JobFiring      `json:"firing,omitempty"` // the run in progress
 	Cursor uint32          `json:"cursor,omitempty"` // every block of the range up to this one is done
-	State  json.RawMessage `json:"state,omitempty"`  // the most recently reported state
+	State  json.RawMessage `json:"state,omitempty"`  // the most recently reported state; omitted for the role read
 
 	Counts    JobCounts   `json:"counts"`
 	Failures  int         `json:"failures"`            // failed runs since the last success
@@ -141,7 +141,7 @@ type JobCounts struct {
 type JobFiring struct {
 	Number      uint64          `json:"number"` // 0 for the removal of an item
 	Trigger     fsm.TriggerKind `json:"trigger"`
-	Subject     string          `json:"subject,omitempty"` // the event's subject, or the item's name
+	Subject     string          `json:"subject,omitempty"` // the event's subject, or the item's name (read: ***)
 	Due         string          `json:"due,omitempty"`     // when it was due or requested; omitted by an older member
 	Started     string          `json:"started"`
 	From        uint32          `json:"from,omitempty"`
@@ -239,7 +239,7 @@ type JobRun struct {
 	Result  *JobResult `json:"result,omitempty"` // set once the run is known to have finished, even if it failed
 }
 
-// JobItem is an element of GET /cluster/jobs/:id/items.
+// JobItem is an element of GET /cluster/jobs/:id/items. For the role read, Place is ***.
 type JobItem struct {
 	Place    string `json:"place"`            // a path in the job's folder on Member, or any string, such as a URL
 	Member   string `json:"member,omitempty"` // omitted if it is not a file on a member
