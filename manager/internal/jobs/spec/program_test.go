@@ -1,12 +1,24 @@
 package spec
 
-import "testing"
+import (
+	"testing"
+
+	"roundtable/fsm"
+)
+
+const transferByCommand = `
+[action]
+account = "eosio.token"
+name = "transfer"
+permission = "bp@pay"
+key_file = "pay.key"
+[command]
+`
 
 func TestAProgramIsKnownWithoutItsJobsNameAndFolder(t *testing.T) {
 	digest := func(id, dir, command string) string {
 		t.Helper()
-		const action = "[action]\naccount = 'eosio.token'\nname = 'transfer'\npermission = 'bp@pay'\nkey_file = 'pay.key'\n"
-		job, err := Parse(id, []byte(action+"[command]\n"+command), dir)
+		job, err := Parse(id, []byte(transferByCommand+command), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -21,4 +33,28 @@ func TestAProgramIsKnownWithoutItsJobsNameAndFolder(t *testing.T) {
 			t.Errorf("%s has the same digest", command)
 		}
 	}
+}
+
+func TestAProgramIsStoredOnceTheUpgradeIsFinalized(t *testing.T) {
+	inGroup(t, func(g *group, a, _ *member) {
+		setVersion := func(v uint32) {
+			g.locked(func() {
+				next := *g.state
+				next.Members = map[string]fsm.Member{"a": {ID: "a", EntryVersion: v}, "b": {ID: "b", EntryVersion: v}}
+				g.state = &next
+			})
+		}
+		setVersion(12)
+		a.write("pay.toml", transferByCommand+"run = ['echo']")
+		g.settle()
+		before := g.job("pay")
+		if before.Revision == 0 || before.Program != "" {
+			t.Fatalf("before finalizing, the job is %+v", before)
+		}
+		setVersion(fsm.EntryVersion)
+		g.expect("a job.put")
+		if after := g.job("pay"); after.Program == "" || after.Revision != before.Revision {
+			t.Errorf("after finalizing, the job is %+v", after)
+		}
+	})
 }
