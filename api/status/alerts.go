@@ -113,8 +113,8 @@ func (d *Draft) Hint(format string, args ...any) *Draft {
 	return d
 }
 
-// Command ends the alert's text with a command that is not safe to run without reading. before introduces it, and begins
-// with a separator. Only a hint and such a command are adapted to select the cluster.
+// Command ends the alert's text with a command that is not safe to run without reading. before introduces it, and
+// begins with a separator. Only a hint and such a command are adapted to select the cluster.
 func (d *Draft) Command(before, format string, args ...any) *Draft {
 	d.beforeCommand = before
 	d.alert.Command = fmt.Sprintf(format, args...)

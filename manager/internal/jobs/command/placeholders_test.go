@@ -9,10 +9,15 @@ import (
 func TestStoredPlaceholdersKeepTheirMeaning(t *testing.T) {
 	for value, parts := range map[string][]string{
 		"sftp://wax:pl%40nted@old.invalid/snapshots": {
-			"sftp://wax:pl%40nted@old.invalid/snapshots", "pl@nted", "pl%40nted", "snapshots", "snapshots", "snapshots", "snapshots", "sftp://wax:pl%40nted@old.invalid/snapshots",
+			"sftp://wax:pl%40nted@old.invalid/snapshots", "pl@nted", "pl%40nted",
+			"snapshots", "snapshots", "snapshots", "snapshots",
+			"sftp://wax:pl%40nted@old.invalid/snapshots",
 		},
 		"https://prices.invalid/v1/bot42?region=eu&key=a+b": {
-			"https://prices.invalid/v1/bot42?region=eu&key=a+b", "", "", "a b", "a+b", "v1", "v1", "v1", "v1", "bot42", "bot42", "42", "42", "https://prices.invalid/v1/bot42?region", "", "", "v1", "v1", "v1", "v1", "bot42", "bot42", "42", "42", "a+b",
+			"https://prices.invalid/v1/bot42?region=eu&key=a+b", "", "", "a b", "a+b",
+			"v1", "v1", "v1", "v1", "bot42", "bot42", "42", "42",
+			"https://prices.invalid/v1/bot42?region", "", "",
+			"v1", "v1", "v1", "v1", "bot42", "bot42", "42", "42", "a+b",
 		},
 		"host=db password=swordfish": {
 			"host=db password=swordfish", "swordfish",
