@@ -118,3 +118,16 @@ func TestTheTailOfALongLogBeginsWithAWholeLine(t *testing.T) {
 		t.Errorf("got %d bytes that begin with %.30q, want at most %d with whole lines", len(got), got, 2*tailSize)
 	}
 }
+
+func TestATrialStartsFromItsGenesisInAFolderOfItsOwn(t *testing.T) {
+	program := Program{Path: wrapperScript(t, `echo "$@" >&2; exit 7`), Args: []string{"--genesis-json", "/live.json"}}
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	_, err := Trial(t.Context(), TrialConfig{Program: program, Genesis: "/given.json"})
+	if !errors.Is(err, ErrTrial) || !strings.Contains(err.Error(), "--pause-on-startup --genesis-json /given.json") {
+		t.Errorf("got %v, want the arguments of a start from the given genesis alone", err)
+	}
+	if left := files.Names(t, tmp); len(left) > 0 {
+		t.Errorf("got %q, want no folder", left)
+	}
+}
