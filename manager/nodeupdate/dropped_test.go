@@ -10,7 +10,7 @@ func TestDroppedLines(t *testing.T) {
 		"actor-blacklist = a\nactor-blacklist = b\nplugin = p\nhttp-threads = 2\npeer-private-key = secret",
 		"actor-blacklist = b\nplugin = q\nhttp-threads = 3\npeer-private-key = other\ngreylist-account = g",
 		"greylist-account = h")
-	if want := []string{"actor-blacklist = a", "greylist-account = g"}; !slices.Equal(got, want) {
+	if want := []string{"actor-blacklist = a", "greylist-account = g", "peer-private-key = ***"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

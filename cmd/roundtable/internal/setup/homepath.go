@@ -11,7 +11,7 @@ import (
 
 // checkHomePath refuses a path in which a member that signs could not run, because nodeos would not find its gate.
 func (opts Options) checkHomePath() error {
-	if opts.Witness || opts.Reader || opts.NoProducer {
+	if !opts.Signs() {
 		return nil
 	}
 	path, err := userpath.Abs(cmp.Or(opts.Mounted, opts.Dir, opts.Home))
