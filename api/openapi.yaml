@@ -224,7 +224,8 @@ paths:
         No lease is granted while an external node signs for the account. With this request you confirm that the
         external node has stopped, and the cluster immediately grants a lease that starts after that node's last block.
         If the external node is still running, it and the cluster sign the same slots. Returns 409 `lease.takeover` if
-        external blocks keep arriving, a member already holds the lease, or no member is fit.
+        external blocks keep arriving, a member already holds the lease, or no member is fit. If the nodes lack your
+        blocks, it also needs `give_up_block`, as a handoff does.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TakeoverRequest"}}}}
       responses:
@@ -259,6 +260,8 @@ paths:
         - `when`: `safe` (default) waits until your window ends; `now` does not
         - `at`: start time, RFC 3339. Default: at once
         - `queue`: time to wait for a conflicting operation, 1s to 1h. Default: fail immediately
+        - `give_up_block`: lets `to` produce although its node lacks your blocks, **which are lost for good**. It must be
+          the number that the refusal names. During a restore of that node, the response has the restore's operation
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -2655,6 +2658,7 @@ components:
         when: {type: string, enum: ["", safe, now], default: safe}
         at: {type: string, description: "Start time, RFC 3339; empty: at once"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
+        give_up_block: {type: integer, format: int64, description: "Number of the block that is given up, as the refusal names it"}
     RestartRequest:
       type: object
       additionalProperties: false
@@ -2821,7 +2825,8 @@ components:
     TakeoverRequest:
       type: object
       additionalProperties: false
-      properties: {}
+      properties:
+        give_up_block: {type: integer, format: int64, description: "Number of the block that is given up, as the refusal names it"}
     TakenOver:
       type: object
       required: [index, lease]
