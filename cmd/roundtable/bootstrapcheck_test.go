@@ -47,7 +47,7 @@ func TestANewSnapshotIsReportedAsUnusedWhileTheNodeHasData(t *testing.T) {
 	c, err := loadConfig(p.home)
 	must(t, err)
 	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot `+c.Bootstrap.Snapshot+`"]}`)
-	if err := doctor.UnusedBootstrap(c); err != nil {
+	if err := doctor.BootstrapWarning(c); err != nil {
 		t.Errorf("once it is in the record: got the warning %v, want none", err)
 	}
 }

@@ -195,7 +195,7 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 	for _, p := range config.Problems(c.Warnings()) {
 		warnings = append(warnings, configProblem{p.Key, p.Error(), p.Hint})
 	}
-	if err := cmp.Or(doctor.BootstrapWarning(c), doctor.UnusedBootstrap(c)); err != nil {
+	if err := doctor.BootstrapWarning(c); err != nil {
 		warn("bootstrap", err)
 	}
 	if errors.Is(envErr, instance.ErrExport) {

@@ -14,7 +14,6 @@ import (
 	"roundtable/api/wire"
 	"roundtable/backup"
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
@@ -198,8 +197,6 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 		return nil
 	case statusErr != nil || keeperErr != nil:
 		blocker = "the manager does not answer"
-	case doctor.MayReplaceData(after):
-		blocker = "it could replace the node's data from [bootstrap]"
 	}
 	if blocker != "" {
 		r.Notes = append(r.Notes, "some settings are waiting for a reload, which was skipped because "+blocker+

@@ -98,15 +98,12 @@ func emptySnapshot(version uint32) string {
 	return string(le.AppendUint64(le.AppendUint32(append(b, name...), version), 1<<64-1))
 }
 
-func TestALocalSnapshotDoesNotHoldBackAReload(t *testing.T) {
+func TestDoctorNamesALocalSnapshotOnceTheSourceIsGone(t *testing.T) {
 	p := newPatient(t)
 	given := p.write("latest.bin", emptySnapshot(8))
 	p.add(`snapshot = "` + given + `"`)
 	c, err := config.Load(filepath.Join(p.home, "config.toml"), nil, nil)
 	must(t, err)
-	if !doctor.MayReplaceData(c) {
-		t.Error("with a new bootstrap.snapshot: got false, want true")
-	}
 	must(t, os.Remove(given))
 	local := filepath.Join(c.Node.DataDir, "snapshots", fmt.Sprintf("snapshot-%08x%056d.bin", 100, 0))
 	record := filepath.Join(p.home, "backup", "bootstrap.json")
@@ -116,9 +113,6 @@ func TestALocalSnapshotDoesNotHoldBackAReload(t *testing.T) {
 		writeFile(t, path, text)
 	}
 	p.expect(doctor.OK, "chain data", local)
-	if doctor.MayReplaceData(c) {
-		t.Error("with an applied bootstrap.snapshot and a local snapshot: got true, want false")
-	}
 }
 
 func TestDoctorKnowsWhichSnapshotsANodeCanLoad(t *testing.T) {

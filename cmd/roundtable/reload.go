@@ -62,7 +62,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 			if err := nodeupdate.CheckFolders(c); err != nil {
 				return err
 			}
-			if err := doctor.UnusedBootstrap(c); err != nil {
+			if err := doctor.BootstrapWarning(c); err != nil {
 				con.err.Line("warning: %s", hint.Format(hint.Split(err)))
 			}
 			bootstrapErr = checkBootstrapSource(con, c)

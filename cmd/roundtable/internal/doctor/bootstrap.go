@@ -2,30 +2,16 @@ package doctor
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 
-	"roundtable/api/client"
 	"roundtable/config"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netaddr"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 )
-
-// CheckBootstrap fails if a new manager would stop a node that has data, only to install a local file that is
-// unreadable, truncated, of another chain, or does not start like a snapshot. It also fails if the check is
-// inconclusive. A file that was already applied need not exist. Only a running manager can tell the cluster's chain.
-func CheckBootstrap(c *config.Config) error {
-	setup, origin, problem := previewBootstrap(c)
-	if problem == nil && origin.File != "" && replacesData(c, setup, origin) {
-		return checkSnapshotChain(origin, clusterChain(c))
-	}
-	return explainSourceProblem(setup, origin, problem)
-}
 
 // explainSourceProblem returns what an error of previewBootstrap means for a node that has data.
 func explainSourceProblem(setup node.Setup, origin nodebackup.Origin, problem error) error {
@@ -42,83 +28,13 @@ func explainSourceProblem(setup node.Setup, origin nodebackup.Origin, problem er
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
-// replacesData reports whether the node has data, and its origin is a new source in [bootstrap]. On error it returns
-// false, since the manager replaces no data that it cannot read.
-func replacesData(c *config.Config, setup node.Setup, origin nodebackup.Origin) bool {
-	newFile := origin.File != "" && origin.File == c.Bootstrap.Snapshot && !origin.Own
-	if !newFile && !origin.Unseen {
-		return false
-	}
-	data, err := setup.Layout().Holds()
-	if err != nil {
-		return false
-	}
-	if newFile {
-		return !data.Empty()
-	}
-	return data.Memory // without a state, the origin may be an automatic restore
-}
-
-// checkSnapshotChain rejects a file that is known to belong to another chain. chain is "" if it is unknown.
-func checkSnapshotChain(origin nodebackup.Origin, chain string) error {
-	if !snapshotfile.OfOtherChain(origin.File, chain) {
-		return nil
-	}
-	return hint.Withf(
-		fmt.Errorf("bootstrap.snapshot would prevent the node from starting: %s belongs to another chain", origin.Text),
-		"use a snapshot of the chain %s, or remove bootstrap.snapshot", chain)
-}
-
-// clusterChain asks the home's manager for the cluster's chain id. It returns "" if that is unknown.
-func clusterChain(c *config.Config) string {
-	manager, err := client.New(client.Config{Servers: []string{netaddr.SocketURL(c.APISocket())}, Direct: true})
-	if err != nil {
-		return ""
-	}
-	defer manager.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	overview, err := manager.Overview(ctx)
-	if err != nil {
-		return ""
-	}
-	return overview.ChainID
-}
-
-const (
-	replacementMessage = "the next reload or service start replaces the node's data with %s"
-	replacementFix     = "to keep the data, remove that source from [bootstrap]"
-)
-
-// BootstrapWarning returns the error of CheckBootstrap, or else a warning if a new source in [bootstrap] is about to
-// replace the node's data.
+// BootstrapWarning returns why a node with data cannot use its source in [bootstrap], or will not.
 func BootstrapWarning(c *config.Config) error {
-	if err := CheckBootstrap(c); err != nil {
-		return err
-	}
 	setup, origin, err := previewBootstrap(c)
-	if err == nil && replacesData(c, setup, origin) {
-		return hint.With(fmt.Errorf(replacementMessage, origin.Text), replacementFix)
+	if err != nil || setup.DataDir == "" {
+		return explainSourceProblem(setup, origin, err)
 	}
-	return nil
-}
-
-// checkNewSource reports a new source in [bootstrap] that is about to replace the node's data.
-func (e *exam) checkNewSource() {
-	if e.nodePreview == nil || e.originErr != nil || !replacesData(e.cfg, e.nodePreview.Setup, e.origin) {
-		return
-	}
-	var otherChain error
-	if e.cluster != nil {
-		otherChain = checkSnapshotChain(e.origin, e.cluster.ChainID)
-	}
-	l := e.checkFor("chain data", "")
-	switch {
-	case otherChain == nil:
-		l.warn(replacementFix, replacementMessage, e.origin.Text)
-	case e.nodeIsDown(): // for a running node, checkData warns
-		l.failWith(otherChain, "")
-	}
+	return nodebackup.CheckSourceApplies(c, setup)
 }
 
 // UncheckedBootstrap describes what in the [bootstrap] source cannot be verified until the node next starts, or returns

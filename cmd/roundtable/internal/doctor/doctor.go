@@ -110,7 +110,6 @@ func Examine(ctx context.Context, o Options) Report {
 	if e.cfg.HasNode() {
 		e.runAll(ctx,
 			step{"nodeos", e.nodeosLimit(), func(e *exam, ctx context.Context) { e.checkNodeos(ctx, e.previewErr) }},
-			local("chain data", (*exam).checkNewSource),
 			local("other nodeos", (*exam).checkOtherNodes),
 			local("cpu", (*exam).checkCPU),
 			step{"chain id", networkLimit, (*exam).checkChain},

@@ -241,7 +241,7 @@ func (e *exam) checkData(ctx context.Context) {
 	}
 	self, _ := e.self()
 	if self.Node == "running" {
-		if err := UnusedBootstrap(e.cfg); err != nil {
+		if err := BootstrapWarning(e.cfg); err != nil {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
 		}
