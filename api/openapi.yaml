@@ -1490,7 +1490,7 @@ paths:
       operationId: postSession
       x-role: none
       security: []
-      summary: "Log in, storing the token in an HttpOnly cookie"
+      summary: "Check a token, as the login form does; no cookie is set"
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SessionRequest"}}}}
       responses:
@@ -1501,7 +1501,7 @@ paths:
       operationId: deleteSession
       x-role: none
       security: []
-      summary: Log out; the token stays valid
+      summary: Delete the login cookie of an older version; the token stays valid
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: Done, content: {application/json: {schema: {type: object}}}}
@@ -1800,7 +1800,7 @@ components:
       properties:
         actor: {type: string, description: "As in the event list, such as token:alice"}
         role: {type: string, enum: [read, operate, admin]}
-        login: {type: boolean, description: Authenticated by browser cookie; can log out}
+        login: {type: boolean, description: Authenticated by a token}
     SessionRequest:
       type: object
       required: [token]
