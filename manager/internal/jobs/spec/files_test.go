@@ -443,6 +443,26 @@ func TestAFileOfAnotherUserIsRefused(t *testing.T) {
 	})
 }
 
+func TestAFileDropsNothingOfAJobFromTheAPI(t *testing.T) {
+	inGroup(t, func(g *group, a, _ *member) {
+		const worker = "retries = 0\n[worker]\n"
+		added, err := ParseRequest("x", []byte(worker))
+		g.must(err)
+		_, err = a.Propose(g.t.Context(), fsm.PutJob{Spec: added}, "")
+		g.must(err)
+		a.write("x.toml", "[worker]\n")
+		g.settle()
+		a.expectFaults("x.toml: " + errDropsSettings.Error())
+		if got := g.job("x"); got.File != nil {
+			g.t.Errorf("got %+v, want the job from the API", got.Spec)
+		}
+		a.write("x.toml", "every = \"1h\"\n"+worker)
+		g.settle()
+		a.expectRuns("x", time.Hour)
+		a.expectFaults()
+	})
+}
+
 func TestAFileOverALimitWaitsWithoutProposals(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		for i := range fsm.MaxHourlyFirings / 3600 {

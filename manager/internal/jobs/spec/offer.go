@@ -182,10 +182,19 @@ func (r *syncRound) storableProgram(state *fsm.State, v version) string {
 	return program
 }
 
+// errDropsSettings refuses a file that takes the name of a job from the API, since nobody can be asked for consent.
+var errDropsSettings = errors.New("it would drop settings of the job of that name, which came from job add")
+
 // prepare builds a PutJob and dry-runs it locally, so that a rejected entry is not appended to the log every second.
 func (r *syncRound) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
+	if old, ok := state.Jobs[spec.ID]; ok && old.File == nil && len(Difference(old.Spec, spec).Dropped) > 0 {
+		return put, &Error{
+			File: spec.ID + extension, Cause: errDropsSettings.Error(), rule: errDropsSettings,
+			Hint: "rename the file, give it the settings that roundtable job show lists, or remove that job",
+		}
+	}
 	put.Program = r.storableProgram(state, v)
 	var dueErr error
 	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule is unchanged
