@@ -11,9 +11,15 @@ func TestBetweenShowsDropsAndNoSecret(t *testing.T) {
 		{"keys", first + second, second, "drop    key = EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"},
 		{"keys", first + second, second + first, ""},
 		{"backup.key", "AGE-SECRET-KEY-1A\n", "AGE-SECRET-KEY-1B\n", "drop    backup key = ***\nadd     backup key = ***"},
-		{"nodeos.ini", "max-clients = 9\ndb-password = x\n", "max-clients = 8\n", "drop    db-password = ***\nchange  max-clients = 9 -> 8"},
+		{
+			"nodeos.ini", "max-clients = 9\ndb-password = x\n", "max-clients = 8\n",
+			"drop    db-password = ***\nchange  max-clients = 9 -> 8",
+		},
 		{"s3.env", "A_KEY=x\nexport B_KEY=y\n", "A_KEY=z\n", "drop    B_KEY = ***\nchange  A_KEY = *** -> ***"},
-		{"config.toml", "[node]\ncpu = 1\npeers = ['a', 'b']\n", "[node]\npeers = ['b']\n", "drop    node.cpu = 1\ndrop    node.peers = ***"},
+		{
+			"config.toml", "[node]\ncpu = 1\npeers = ['a', 'b']\n", "[node]\npeers = ['b']\n",
+			"drop    node.cpu = 1\ndrop    node.peers = ***",
+		},
 		{"job.toml", "[command]\nrun = ['a', 'b']\n", "[command]\nrun = ['a']\n", "change  command.run = *** -> ***"},
 		{"config.toml", "not TOML", "a = 1\n", ""},
 		{"webhook", "https://a/secret", "https://b/secret", ""},
