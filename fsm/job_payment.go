@@ -119,7 +119,7 @@ func (s *State) rememberPayment(j Job, e Entry) {
 		least := slices.MinFunc(list, func(a, b Payment) int { return cmp.Compare(a.neededUntil(), b.neededUntil()) })
 		list = withoutFunc(list, func(old Payment) bool { return old == least })
 	}
-	s.FormerPayments = append(list, p)
+	s.FormerPayments = appendBounded(list, p, maxFormerPayments)
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
 		twin := s.Jobs[id]
 		if id != j.Spec.ID && twin.makesPayment(paymentIDOf(twin), p.ID, formerJob) {
