@@ -95,6 +95,9 @@ func createAll(host Host, opts Options) error {
 		host.printf("Next: give each node its chain data: " +
 			"set a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
+	if !opts.DemoChain && slices.ContainsFunc(missing, homeSpec.signs) {
+		host.printf(takeoverNote)
+	}
 	return nil
 }
 

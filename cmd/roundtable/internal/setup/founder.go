@@ -56,6 +56,9 @@ func Found(host Host, opts Options) error {
 		return nil
 	}
 	printNextSteps(host, m)
+	if !m.NoProducer {
+		host.printf("  %s", takeoverNote)
+	}
 	host.printf("  For each further member: roundtable members add ID%s", instance.Flag(home))
 	return nil
 }
@@ -159,6 +162,8 @@ func removeOwnTokenFiles(home, dir string) error {
 	}
 	return nil
 }
+
+const takeoverNote = "On an existing chain, the cluster signs nothing until you run: roundtable takeover"
 
 func printNextSteps(host Host, m homeSpec) {
 	host.printf("Next:")
