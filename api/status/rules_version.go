@@ -33,6 +33,10 @@ var featuresByVersion = map[uint32][]string{
 	},
 	11: {"applying a changed retention period to a job's existing items"},
 	12: {"remembering the p2p addresses of members that have moved or left"},
+	13: {
+		"remembering the payments of removed and changed jobs", "refusing an overlay if another was stored meanwhile",
+		"items whose places have text such as ***NAME***",
+	},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.
