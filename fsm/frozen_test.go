@@ -224,12 +224,42 @@ func TestFreeze(t *testing.T) {
 	start(PutJob{Spec: hourly, Due: year})
 	start(RescheduleJob{ID: "hourly", Due: year, Next: hour, Since: year - hour})
 	put(Entry{At: year, By: "a", Command: RescheduleJob{ID: "hourly", Due: hour}})
+	for _, next := range frozenStepsOfVersion13() {
+		start(next(w.live))
+	}
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+func frozenStepsOfVersion13() []step {
+	pays := func(j *JobSpec) {
+		j.When = JobSchedule{After: 30 * 24 * hour}
+		j.Action.Data = `{"n":5.0,"quantity":"01.0000 EOS","to":["al",true]}`
+	}
+	fire := fireJob(func(c *FireJob) { c.On = &Runner{Member: "s", Incarnation: inc("s", 0)} })
+	replaceOverlay := func(s *State) Command {
+		return PatchCluster{Overlay: ptr("max-clients = 9\n"), ReplacesOverlay: ptr(s.Cluster.Overlaid)}
+	}
+	yieldBefore := func(later uint64) step {
+		return func(s *State) Command { return Yield{From: s.Lease.Last + 1, BeforeEpoch: s.Lease.Epoch + later} }
+	}
+	withProgram := func(s *State) Command {
+		put := putJob(byCommand)(s).(PutJob)
+		put.Program = "0123456789abcdef"
+		return put
+	}
+	return steps(
+		replaceOverlay, as(PatchCluster{Overlay: ptr(""), ReplacesOverlay: ptr(uint64(1))}),
+		yieldBefore(0), yieldBefore(1),
+		as(RemoveJob{ID: "k", Force: true}), as(RemoveJob{ID: "j", Force: true}),
+		putJob(pays), fire, signTx("e"), succeed, as(RemoveJob{ID: "j"}), putJob(pays), fire,
+		as(RemoveJob{ID: "j"}), withProgram, request, fire,
+		reportOn(0, ReportAttempt{State: ` "***KEY***"`, Items: []Item{{Place: "***KEY***", Verbatim: true}}}),
+	)
 }
 
 func testdata(t testing.TB, name string) []byte {
