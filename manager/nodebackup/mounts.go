@@ -31,16 +31,22 @@ func (r mountRecord) of(folder string) (folderMount, bool) {
 	if was, known := r[folder]; known {
 		return was, true
 	}
-	target := nodedirs.Resolve(folder)
-	if missing, err := os.Readlink(target); err == nil {
-		target = nodedirs.Resolve(nodedirs.Under(filepath.Dir(target), missing))
-	}
+	target := linkTarget(folder)
 	for _, was := range r {
 		if was.Real == target {
 			return was, true
 		}
 	}
 	return folderMount{}, false
+}
+
+// linkTarget resolves the links in a path, including a last one whose target is missing.
+func linkTarget(folder string) string {
+	target := nodedirs.Resolve(folder)
+	if missing, err := os.Readlink(target); err == nil {
+		return nodedirs.Resolve(nodedirs.Under(filepath.Dir(target), missing))
+	}
+	return target
 }
 
 func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
@@ -53,8 +59,9 @@ func (s *starter) chainFolders() []string {
 	})
 }
 
-// missingMountReason returns "PROBLEM; ADVICE" if a file system that held the node's data is no longer mounted, or "".
-// If the record is corrupt and the blocks or the state are missing, it assumes that a mount is missing.
+// missingMountReason returns "PROBLEM; ADVICE" if a file system that held the node's data is no longer mounted, or a
+// link no longer leads to that data; otherwise "". If the record is corrupt and the blocks or the state are missing,
+// it assumes that a mount is missing.
 func (s *starter) missingMountReason() string {
 	var record mountRecord
 	if readJSON(s.mountsPath(), &record) != nil {
@@ -76,8 +83,27 @@ func (s *starter) missingMountReason() string {
 			return fmt.Sprintf("%s is not mounted; mount it and restart the service, "+
 				"or to continue without its data, delete %s", was.Mount, s.mountsPath())
 		}
+		if known && s.leavesDataBehind(folder, was) {
+			return fmt.Sprintf("%s now leads to an empty folder instead of %s; correct the link, or to do without that "+
+				"data, add %[2]q to node.give_up_dirs in config.toml and reload", folder, was.Real)
+		}
 	}
 	return ""
+}
+
+// leavesDataBehind reports whether a changed link leads from a folder's data to an empty folder, and the operator has not
+// given that data up. The blocks count even if they are gone, as after a move and a mistyped link.
+func (s *starter) leavesDataBehind(folder string, was folderMount) bool {
+	unchanged := nodedirs.Resolve(folder) == was.Real || linkTarget(folder) == was.Real
+	if unchanged || hasFiles(folder) {
+		return false
+	}
+	c := s.cfg()
+	isNamed := func(dir string) bool { return nodedirs.Within(was.Real, nodedirs.Under(c.Manager.Home, dir)) }
+	if slices.ContainsFunc(c.Node.GiveUpDirs, isNamed) {
+		return false
+	}
+	return folder == s.paths.Dirs().Blocks || hasFiles(was.Real)
 }
 
 // isUnmounted reports whether a folder is empty and its mount point is now an ancestor of the recorded one. On error

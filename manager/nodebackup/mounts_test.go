@@ -209,3 +209,23 @@ func TestNoDataIsMovedWhileItsFileSystemIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestALinkToAnEmptyFolderGivesNoDataUp(t *testing.T) {
+	t.Parallel()
+	h := newMovableHome(t, "")
+	s := h.open()
+	link := s.paths.Dirs().Blocks
+	old := nodedirs.Resolve(t.TempDir())
+	files.Write(t, filepath.Join(old, "blocks.log"), "blocks")
+	h.must(os.Symlink(old, link))
+	h.must(s.recordMounts())
+
+	h.must(errors.Join(os.Remove(link), os.Symlink(t.TempDir(), link)))
+	if got := s.missingMountReason(); !strings.Contains(got, "node.give_up_dirs") || !strings.Contains(got, old) {
+		t.Errorf("got %q, want the node to wait until %s is given up", got, old)
+	}
+	s.cfg().Node.GiveUpDirs = []string{old}
+	if got := s.missingMountReason(); got != "" {
+		t.Errorf("once it is given up: got %q, want no objection", got)
+	}
+}
