@@ -435,7 +435,7 @@ paths:
         on the backup. If it does not become healthy, the old data is restored. `finalizers/` is never touched.
 
         Check the member's `history` first. If present, a snapshot that matches replaces only the state. Any other backup shortens the logs listed there, and is
-        refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens them too.
+        refused without `accept_history_loss` or `replace_history`. Without them, a restore also fails if those logs turn out to be on another fork.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}

@@ -165,7 +165,8 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 			Hint("roundtable restart %s --wait", id)
 	case r.Watch.History.Waits(): // see checkNodeHistories; an unsuitable backup would lose chain history
 	case r.Forked && r.Watch.History.Kept():
-		d.Detail("; a restore moves it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
+		d.Detail("; a restore moves it off that fork, but %s", r.Watch.History.Loss()).
+			Hint(restore+" --replace-history", id)
 	case r.Problems&health.NodeDamaged != 0 && r.Watch.History.Kept():
 	case r.Problems&health.NodeDamaged != 0:
 		d.Detail("; it needs a backup, or a chain snapshot in its snapshots folder").Hint(restore, id)

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodehistory"
 )
@@ -37,10 +38,10 @@ func preferKeepingHistory(con *console, list []wire.Backup, m wire.Member) []wir
 	return compatible
 }
 
-// printHistoryImpact prints, even with --yes, how a restore affects any history that the node keeps. It sets
-// req.AcceptHistoryLoss only if it has printed that notice.
+// printHistoryImpact prints, even with --yes, how a restore affects any history that the node keeps. It refuses one
+// that shortens it, unless the request accepts that.
 func printHistoryImpact(
-	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
+	ctx context.Context, con *console, cl *client.Client, id string, req wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
@@ -56,21 +57,25 @@ func printHistoryImpact(
 	h := m.History
 	keeps := strings.Join(h.Keeps, ", ")
 	if keepsHistory(h, b) && b.Kind == fsm.CopiesData {
-		req.AcceptHistoryLoss = true // older managers require this for every data backup
 		con.err.Line("the backup contains blocks 1 to %d, so %s keeps a full block log; the restore %s",
 			b.Head, m.ID, h.Loss)
 		return false, nil
 	}
 	if keepsHistory(h, b) && !req.ReplaceHistory {
-		con.err.Line("the snapshot matches the history of %s (%s), so only the state is replaced; "+
-			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
+		con.err.Line("the snapshot matches the history of %s (%s), so only the state is replaced", m.ID, keeps)
+		if req.AcceptHistoryLoss {
+			con.err.Line("if the node turns out to be on another fork, the restore %s", h.Loss)
+		}
 		return true, nil
 	}
-	req.AcceptHistoryLoss = true
 	instead := ""
 	if h.FitsTo != 0 && !req.ReplaceHistory {
 		instead = fmt.Sprintf("; a snapshot of a block from %d to %d would keep it", h.FitsFrom, h.FitsTo)
 	}
-	con.err.Line("warning: this restore shortens the history of %s (%s): it %s%s", m.ID, keeps, h.Loss, instead)
+	loss := fmt.Sprintf("this restore shortens the history of %s (%s): it %s%s", m.ID, keeps, h.Loss, instead)
+	if !req.AcceptHistoryLoss && !req.ReplaceHistory {
+		return false, exit.New(exit.Failed, loss, "nothing was changed; to accept that, add --accept-history-loss")
+	}
+	con.err.Line("warning: %s", loss)
 	return false, nil
 }

@@ -26,15 +26,19 @@ func TestARestoreSaysWhatBecomesOfTheHistory(t *testing.T) {
 	}
 	const warning = "warning: this restore shortens the history of b (state history): it sets the logs aside"
 	for args, want := range map[string]string{
-		"beyond":                 warning + "; a snapshot of a block from 10 to 100 would keep it",
-		"data":                   warning,
-		"fits --replace-history": warning,
-		"fits":                   "only the state is replaced",
-		"latest":                 "the latest good backup is fits",
+		"beyond --accept-history-loss": warning + "; a snapshot of a block from 10 to 100 would keep it",
+		"data --accept-history-loss":   warning,
+		"fits --replace-history":       warning,
+		"fits":                         "only the state is replaced",
+		"latest":                       "the latest good backup is fits",
 	} {
 		code, _, got := command(strings.Fields("backup restore " + args + " --member b --yes --server " + f.URL)...)
 		if code != 0 || !strings.Contains(got, want) {
 			t.Errorf("restore %s: got exit code %d and %q, want 0 and %q", args, code, got, want)
 		}
+	}
+	code, _, got := command(strings.Fields("backup restore beyond --member b --yes --server " + f.URL)...)
+	if code != 1 || !strings.Contains(got, "add --accept-history-loss") {
+		t.Errorf("with only --yes: got exit code %d and %q, want a refusal that names the flag", code, got)
 	}
 }

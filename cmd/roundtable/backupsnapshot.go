@@ -20,7 +20,7 @@ import (
 // restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.
 func restoreArgs(cmd *cobra.Command, args []string) error {
 	snapshot := cmd.Flags().Changed("snapshot")
-	unused := []string{"sha256", "accept-history-loss"}
+	unused := []string{"sha256"}
 	problem := "requires"
 	if snapshot {
 		unused = []string{"url", "to", "key-file", "env-file"}
@@ -118,7 +118,6 @@ func printSnapshotHistoryImpact(con *console, m wire.Member, req wire.SnapshotRe
 	case req.AcceptHistoryLoss:
 		con.err.Line("warning: unless the snapshot fits, this restore shortens the history of %s (%s): it %s", m.ID, keeps, h.Loss)
 	default:
-		con.err.Line("the snapshot must match the history of %s (%s), and then replaces only the state; "+
-			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
+		con.err.Line("the snapshot must match the history of %s (%s), and then replaces only the state", m.ID, keeps)
 	}
 }

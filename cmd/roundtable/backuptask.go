@@ -63,7 +63,8 @@ data aside and starts the node from the backup. If the node does not come back, 
 back. The holder cannot be restored: hand production over first.
 
 If the node keeps state history, traces, or a relay's full block log, a snapshot matching these logs
-replaces only the state. Any other backup shortens them, and the command says so first.
+replaces only the state. Any other backup or snapshot shortens them, and is refused without
+--accept-history-loss.
 
 The ID "latest" means the newest good backup that the member's nodeos is known to read: a data backup
 of the same version, or a snapshot of the same or an earlier one. Backups matching those logs
@@ -73,8 +74,7 @@ operation to finish.
 With --snapshot in place of an ID, the node starts from a chain snapshot in a file or at a URL, which
 may be compressed. This needs no repository, and a holder hands production over by itself. Run it on
 the member's host, where it also works without a majority, or use --member and an admin token. The
-file is on the member's host, and is only read. A snapshot that does not match those logs is
-refused without --accept-history-loss.
+file is on the member's host, and is only read.
 
 With --url, the command reads a repository directly, without a manager. It restores to the folder
 named by --to, which a node can then use as its data folder.`,
@@ -88,6 +88,7 @@ named by --to, which a node can then use as its data folder.`,
 			snapshotReq.Limit = req.Limit
 			snapshotReq.Queue = req.Queue
 			snapshotReq.ReplaceHistory = req.ReplaceHistory
+			snapshotReq.AcceptHistoryLoss = req.AcceptHistoryLoss
 			return restoreSnapshot(cmd, con, cl, req.Member, snapshotReq)
 		case (from.url != "") != (folder != ""):
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
@@ -95,7 +96,7 @@ named by --to, which a node can then use as its data folder.`,
 		case from.url == "" && req.Member == "":
 			return exit.Usagef("add --member ID: the node that gets the backup", "specify the member to restore")
 		}
-		if err := from.validate(cmd, "member", "limit", "queue", "replace-history"); err != nil {
+		if err := from.validate(cmd, "member", "limit", "queue", "replace-history", "accept-history-loss"); err != nil {
 			return err
 		}
 		if from.url != "" {
@@ -105,7 +106,7 @@ named by --to, which a node can then use as its data folder.`,
 		if err != nil {
 			return err
 		}
-		stateOnly, err := printHistoryImpact(cmd.Context(), con, cl, id, &req)
+		stateOnly, err := printHistoryImpact(cmd.Context(), con, cl, id, req)
 		if err != nil {
 			return err
 		}
@@ -124,8 +125,8 @@ named by --to, which a node can then use as its data folder.`,
 		"restore the chain snapshot at `FILE|URL` instead of a backup")
 	cmd.Flags().StringVar(&snapshotReq.SHA256, "sha256", "",
 		"with --snapshot: `CHECKSUM` of the file before it is unpacked")
-	cmd.Flags().BoolVar(&snapshotReq.AcceptHistoryLoss, "accept-history-loss", false,
-		"with --snapshot: allow shortening the block log or state history")
+	cmd.Flags().BoolVar(&req.AcceptHistoryLoss, "accept-history-loss", false,
+		"allow shortening the block log or state history")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
 }

@@ -178,6 +178,17 @@ func TestRestoresOfANodeWithHistory(t *testing.T) {
 	}
 	r.expectHistory(before)
 
+	forked := restoreOf(5, shot, ofShot, false)
+	forked.ReplaceHistory = true // by the member, because of its report
+	forked.KeepHistory = true
+	if err := r.runner.Fetch(t.Context(), forked, quiet); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.runner.Replace(t.Context(), forked, quiet); err == nil || !strings.Contains(err.Error(), "another fork") {
+		t.Errorf("got %v, want a forked node to keep its logs without consent", err)
+	}
+	r.expectHistory(before)
+
 	whole := restoreOf(5, shot, ofShot, false)
 	whole.ReplaceHistory = true
 	r.restore(whole)

@@ -144,8 +144,8 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 }
 
 // planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
-// "" for a data backup. It refuses to shorten the node's history (see package nodehistory) unless the operator was
-// warned. For a snapshot within the logs' block range, the operator is warned that the logs may be on another fork.
+// "" for a data backup. It refuses to shorten the node's history (see package nodehistory) unless the request accepts
+// that, even if the logs are on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
@@ -163,6 +163,9 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 		return false, &mismatchError{restoreSource(t), l.History}
 	case survives && snapshot == "":
 		return false, nil
+	case t.KeepHistory:
+		return false, hint.With(fmt.Errorf("the node's %s may be on another fork than %s", l.Kinds, restoreSource(t)),
+			"with --replace-history, the restore "+l.Loss())
 	}
 	b.log.Warn("the restore shortens the node's history", "backup", t.Backup, "history", l.Kinds.String())
 	return false, nil

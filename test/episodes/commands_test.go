@@ -184,7 +184,7 @@ func (e *episode) restore(s step) {
 	h := e.choose(s.args[0])
 	h.restored.Store(true)
 	e.tally.Load().addUpset(h)
-	e.command(s, nil, "backup restore latest --yes --wait --member "+h.ID, restarted(h))
+	e.command(s, nil, "backup restore latest --yes --accept-history-loss --wait --member "+h.ID, restarted(h))
 }
 
 func (e *episode) verify(s step) { e.command(s, nil, "backup verify latest --trial --wait", nil) }

@@ -79,7 +79,7 @@ func (e *episode) heal() (result outcome, problems []string) {
 // cures matches the hints that change something.
 var cures = regexp.MustCompile(`^roundtable (rollout|upgrade|maintenance|takeover|handoff|restart|job run|backup restore)\b`)
 
-var confirmed = strings.NewReplacer("restore", "restore --yes", "takeover", "takeover --yes",
+var confirmed = strings.NewReplacer("restore", "restore --yes --accept-history-loss", "takeover", "takeover --yes",
 	"upgrade ", "upgrade --yes ")
 
 // acceptDowntime rolls a configuration out to a relay that no other can cover for.

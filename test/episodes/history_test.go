@@ -50,7 +50,7 @@ func (h *history) notice(output string) {
 }
 
 // giveUpHistory is the command for a node that waits for a snapshot which nobody has.
-const giveUpHistory = "roundtable backup restore latest --wait --member " + historyHost
+const giveUpHistory = "roundtable backup restore latest --accept-history-loss --wait --member " + historyHost
 
 // waitsRightly reports whether status says that the node waits for a snapshot, while its files are in place and no
 // backup fits them. A nil history never waits.

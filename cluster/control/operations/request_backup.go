@@ -85,7 +85,7 @@ func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string)
 				why = fmt.Sprintf("the backup only starts at block %d", b.Of.First)
 			}
 			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), why),
-				"to accept that, use roundtable backup restore "+apiConsentHint("accept_history_loss"))
+				"to accept that, add --accept-history-loss "+apiConsentHint("accept_history_loss"))
 		}
 		t.KeepHistory = s.Understood(fsm.StartOperation{Task: &fsm.Task{KeepHistory: true}}) == nil
 	}
