@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/lib/redact"
 )
 
 // spawn prepares the configuration and the data, and starts nodeos. drained is closed once its output has been read.
@@ -38,6 +39,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if err != nil {
 		return nil, nil, err
 	}
+	redact.Refresh() // the new config.ini may have a password, and nodeos prints its options as soon as it starts
 	return s.startWithPipes(cmd, setup)
 }
 
