@@ -1826,7 +1826,7 @@ components:
         hint: {type: string, description: A command to run}
         link: {type: string, description: "Link into the manual, relative to docs/"}
         cause: {type: string, description: "The code of another current alert, which explains this one"}
-        command: {type: string, description: "The command that `text` ends with. Read `text` before running it"}
+        command: {type: string, description: "The command that `text` advises. Read `text` before running it"}
     HostLoss:
       type: object
       description: "What the cluster would lack if one member's host died now."

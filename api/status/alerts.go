@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -63,7 +64,7 @@ type Draft struct {
 	shared    bool
 	onHost    bool // the hint must be run on the affected member's host
 
-	beforeCommand string // see Command
+	ending string // of the text; see Command
 }
 
 // Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".
@@ -116,8 +117,20 @@ func (d *Draft) Hint(format string, args ...any) *Draft {
 // Command ends the alert's text with a command that is not safe to run without reading. before introduces it, and
 // begins with a separator. Only a hint and such a command are adapted to select the cluster.
 func (d *Draft) Command(before, format string, args ...any) *Draft {
-	d.beforeCommand = before
 	d.alert.Command = fmt.Sprintf(format, args...)
+	d.ending = before + d.alert.Command
+	return d
+}
+
+// closingCommand captures the command that a reason ends with, or a choice of two. A remark in parentheses may follow.
+var closingCommand = regexp.MustCompile(`(roundtable(?: [\w.-]+)+(?:, or: roundtable(?: [\w.-]+)+)?)(?: \(.*\))?$`)
+
+// commandFrom takes the alert's command from the end of a reason that the text contains. The reason must be the
+// cluster's own verdict: it must not end with the words of a user or of another program.
+func (d *Draft) commandFrom(reason string) *Draft {
+	if match := closingCommand.FindStringSubmatch(reason); match != nil {
+		d.alert.Command = match[1]
+	}
 	return d
 }
 

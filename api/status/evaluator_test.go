@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
 )
 
 func TestAlertKeepsItsStart(t *testing.T) {
@@ -119,5 +121,46 @@ func TestOnlyOurOwnCommandsNameTheCluster(t *testing.T) {
 	const command = "roundtable job run j --home /a"
 	if a := list[1]; a.Text != "a job failed: "+quoted+"; then: "+command || a.Command != command {
 		t.Errorf("got %+v, want the flag only in our command", a)
+	}
+}
+
+func TestTheCommandInAVerdictNamesTheCluster(t *testing.T) {
+	const giveUp = "roundtable handoff b --give-up-block 35"
+	noFailover := func(m *fsm.Member) { m.NoFailover = true }
+	for name, c := range map[string]struct {
+		change func(*fixture)
+		want   string
+	}{
+		"a takeover": {func(f *fixture) { f.signsOutside(3) }, "roundtable takeover --instance x (or wait"},
+		"maintenance": {
+			func(f *fixture) { f.State.Cluster.Maintenance = true },
+			"roundtable maintenance off --instance x, or: roundtable handoff --instance x;",
+		},
+		"giving up blocks": {
+			func(f *fixture) {
+				f.member("b", noFailover)
+				f.unfit("its node lacks a block: run: "+giveUp, "a")
+				f.report(func(r *health.Report) { r.Fit = true }, "a")
+				f.member("a", noFailover)
+			},
+			giveUp + " --instance x;",
+		},
+		"a message of nodeos": {
+			func(f *fixture) {
+				f.member("b", noFailover)
+				f.unfit("its node has failed: try: "+giveUp, "a")
+			},
+			giveUp + ";",
+		},
+	} {
+		f := newFixture(t)
+		f.evaluator.NameCluster(" --instance x", "")
+		f.lead("b")
+		f.State.Lease.Last = slotNow - 10
+		f.report(func(r *health.Report) { r.Fit = false }, "a", "c")
+		c.change(f)
+		if got := f.alert(wire.AlertNoHolder, "").Text; !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want it to contain %q", name, got, c.want)
+		}
 	}
 }

@@ -99,6 +99,6 @@ func (s *Snapshot) checkHistoryConflict(alerts *Alerts) {
 	if longest == s.Self {
 		d.Hint("%s", command)
 	} else {
-		d.Detail(": %s", command)
+		d.Command(": ", "%s", command)
 	}
 }

@@ -118,8 +118,10 @@ func (s *Snapshot) checkQuorumMargin(alerts *Alerts, members []wire.Member, down
 
 func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	add := func(noun, reason string) {
-		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "%s %s is not fit", noun, m.ID).Detail(": %s", reason).
-			Member(m.ID).Planned(planned))
+		d := alerts.Add(wire.AlertMemberUnfit, "%s %s is not fit", noun, m.ID).Detail(": %s", reason).
+			Member(m.ID).Planned(planned)
+		s.takeCommandFromVerdict(d, m.ID, reason)
+		s.suggestRepair(m.ID, d)
 	}
 	switch report := s.Peers[m.ID].Report; {
 	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
@@ -149,6 +151,14 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 	}
 	s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "the node of reader %s does not follow the chain", m.ID).
 		optionalDetail(": ", reason).Member(m.ID).Planned(planned))
+}
+
+// takeCommandFromVerdict takes an alert's command from the reason why a member is unfit. If the member itself reports
+// that, the reason may end with a message of nodeos.
+func (s *Snapshot) takeCommandFromVerdict(d *Draft, id, reason string) {
+	if s.Peers[id].Report.Fit {
+		d.commandFrom(reason)
+	}
 }
 
 // suggestRepair adds a repair command, if there is one, to the alert about an unfit member.

@@ -128,8 +128,9 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		advise(d)
 		return
 	}
-	d.Detail(": %s", s.leaseReason())
-	if s.leaseReason() == reasonNoCandidate {
+	reason := s.leaseReason()
+	d.Detail(": %s", reason).commandFrom(reason)
+	if reason == reasonNoCandidate {
 		s.explainUnfit(d)
 	}
 	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
@@ -163,7 +164,9 @@ func (s *Snapshot) explainUnfit(d *Draft) {
 	}
 	for _, c := range s.Candidates {
 		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {
-			s.suggestRepair(c.ID, d.Detail("; %s", control.Explain(c.ID, c.Reason)))
+			d.Detail("; %s", control.Explain(c.ID, c.Reason))
+			s.takeCommandFromVerdict(d, c.ID, c.Reason)
+			s.suggestRepair(c.ID, d)
 			return
 		}
 	}

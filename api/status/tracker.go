@@ -82,16 +82,15 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 		if d.planned || at-start < d.grace.Milliseconds() {
 			a.Severity = lessSevere[a.Severity]
 		}
-		ending := d.beforeCommand + a.Command
 		if d.shared {
 			shared := forGossip(a, start)
-			shared.Detail += ending
+			shared.Detail += d.ending
 			t.shared = append(t.shared, shared)
 		}
 		if d.onHost && a.Hint != "" {
 			a.Text += "; check it on the host of " + a.Member
 		}
-		a.Text += ending
+		a.Text += d.ending
 		list = append(list, a)
 	}
 	for i, root := range alert.Roots(list) {

@@ -12,7 +12,7 @@ type Alert struct {
 	Link     string `json:"link"`              // a section of the manual, relative to docs/
 	Summary  string `json:"summary,omitempty"` // the start of Text, without the details; omitted by older managers
 	Cause    string `json:"cause,omitempty"`   // the code of another current alert, which explains this one
-	Command  string `json:"command,omitempty"` // the command that Text ends with; read Text before running it
+	Command  string `json:"command,omitempty"` // the command that Text advises; read Text before running it
 }
 
 // Values of Alert.Severity.

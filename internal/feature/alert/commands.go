@@ -10,9 +10,9 @@ import (
 // job or a server, whose words must not come to look like our advice.
 func MapCommands(a wire.Alert, change func(command string) string) wire.Alert {
 	a.Hint = change(a.Hint)
-	if sentences, ok := strings.CutSuffix(a.Text, a.Command); ok && a.Command != "" {
+	if before, after, ok := strings.CutLast(a.Text, a.Command); ok && a.Command != "" {
 		a.Command = change(a.Command)
-		a.Text = sentences + a.Command
+		a.Text = before + a.Command + after
 	}
 	return a
 }
