@@ -22,11 +22,13 @@ func liveBackups(c *cluster) {
 		"backup.repositories.other.url", quote("file://"+files.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
 	c.run(backUp + " && ls after " + c.Dir + "/other/*")
 	c.set("backup.volume_driver", quote(c.script("driver", "echo no-such-volume >&2; exit 1")))
-	want := "no-such-volume"
+	const backUpData = "roundtable backup create --kind data --queue 1m --wait"
 	if setup.IsCustom() {
-		want = "a volume driver copies only the data folder"
+		c.expect(backUpData, "a volume driver copies only the data folder")
+		return
 	}
-	c.expect("roundtable backup create --kind data --queue 1m --wait", want)
+	c.expect(backUpData, "roundtable logs has its output")
+	c.awaitOutput("roundtable logs "+c.last.ID+" --level error", "no-such-volume")
 }
 
 // A snapshot waits for its block to become irreversible, which never happens here.

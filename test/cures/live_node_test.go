@@ -193,7 +193,7 @@ func liveBootstrap(c *cluster) {
 	for _, step := range []struct{ key, value, failure string }{
 		{"backup", `"20260101-000000-00000000"`, "20260101-000000-00000000"},
 		{"latest", "true", "no chain snapshot in the repository"},
-		{"script", quote(c.script("fetch", "echo no-source-today; exit 1")), "no-source-today"},
+		{"script", quote(c.script("fetch", "echo no-source-today; exit 1")), "fetch: exit code 1"},
 		{"snapshot", quote(c.put(in(c.last, "junk.bin"), "junk")), "bootstrap.snapshot"},
 		{"archive", quote(c.put(in(c.last, "junk.tar"), "junk")), "archive"},
 	} {
