@@ -104,7 +104,8 @@ func (m *manager) removeTokenFiles() error {
 	return nil
 }
 
-// retryStoringTokens calls storeTokens until it succeeds. It returns false if ctx ends or a token is refused.
+// retryStoringTokens calls storeTokens until it succeeds. It returns false if ctx ends or a token is refused. On error
+// it logs the cause, and false keeps the file of tokens.
 func (m *manager) retryStoringTokens(ctx context.Context, list []fsm.Token) bool {
 	retry := time.NewTicker(seedRetryInterval)
 	defer retry.Stop()

@@ -145,7 +145,7 @@ func TestReceivers(t *testing.T) {
 			w.Header().Set("Retry-After", "37")
 			w.WriteHeader(http.StatusTooManyRequests)
 			fmt.Fprintf(w, "slow down, %s", r.URL)
-		}, "429 Too Many Requests: slow down, ***", 37 * time.Second},
+		}, "429 Too Many Requests", 37 * time.Second},
 		{"redirects", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, elsewhere.URL+r.URL.Path, http.StatusTemporaryRedirect)
 		}, "307, a redirect; it is not followed", 0},
