@@ -76,12 +76,18 @@ func firstLeaseReason(in leaseInput) string {
 	return ""
 }
 
-// mayJoinExistingChain reports whether the node of a new cluster is at block 1 only for want of blocks from its peers.
-func (m *Manager) mayJoinExistingChain(s *fsm.State, n NodeView) bool {
-	if !m.chainMayExist || !neverLeased(s) {
-		return false
+// existingChainReason returns why the node of a new cluster may be at block 1 only for want of the later blocks, or "".
+// A cluster cannot begin a chain whose first schedule lacks its producers, even if nobody has given it a peer yet.
+func (m *Manager) existingChainReason(s *fsm.State, n NodeView) string {
+	switch {
+	case !m.chainMayExist || !neverLeased(s) || n.Head.Num != 1:
+		return ""
+	case len(outsidePeers(s, n)) > 0:
+		return "its node is at block 1, but has p2p peers outside of the cluster, whose chain may be longer"
+	case !slices.ContainsFunc(n.Schedule, s.Cluster.Ours):
+		return "its node is at block 1, and shows no schedule in which this cluster could begin the chain"
 	}
-	return n.Head.Num == 1 && len(outsidePeers(s, n)) > 0
+	return ""
 }
 
 // planFirstYield returns the yield that makes a cluster wait for its takeover; false if the cluster need not wait, or

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -190,6 +191,7 @@ func TestBlockOneWithOutsidePeersIsNoNewChain(t *testing.T) {
 	c := newFirstLease(t)
 	c.slot = 500
 	c.node.view.Head = chain.Block{Slot: 1, Num: 1}
+	c.node.view.Schedule = []string{"us"}
 	if why := c.report(c.group.State).Unsure; why != "" {
 		t.Errorf("without peers: %s", why)
 	}
@@ -197,4 +199,57 @@ func TestBlockOneWithOutsidePeersIsNoNewChain(t *testing.T) {
 	if why := c.report(c.group.State).Unsure; !strings.Contains(why, "at block 1") {
 		t.Errorf("with a peer: %q", why)
 	}
+}
+
+// TestAClusterOutsideTheFirstScheduleBeginsNoChain: the nodes have a public chain's genesis, and get their peers later.
+func TestAClusterOutsideTheFirstScheduleBeginsNoChain(t *testing.T) {
+	for _, schedule := range [][]string{{"eosio"}, nil} {
+		c := newFirstLease(t)
+		c.slot = 500
+		c.node.view.Head = chain.Block{Slot: 1, Num: 1}
+		c.node.view.Schedule = schedule
+		why := c.report(c.group.State).Unsure
+		c.change("b", func(r *health.Report) { r.Unsure = why })
+		if got := c.lead(); got != "waits" {
+			t.Errorf("with the schedule %q, the leader %s", schedule, got)
+		}
+	}
+}
+
+func TestEveryMemberExplainsTheWaitForANodeOfANewChain(t *testing.T) {
+	c := newFirstLease(t)
+	c.heads(0, "c")
+	c.lead()
+	reason, command, _ := ExplainVacancy(c.group.State, c.cluster.Peers(), c.now())
+	if reason != c.LeaseReason() || command != takeOverCommand {
+		t.Errorf("got %q and the command %q, want the leader's reason %q and a takeover", reason, command, c.LeaseReason())
+	}
+}
+
+func TestATakeoverOutlastsTheLeadersYield(t *testing.T) {
+	c := newFirstLease(t)
+	c.heads(50, "a", "b", "c")
+	c.cluster = &yieldsFirst{Cluster: c.cluster}
+	if _, err := c.TakeOver(t.Context(), "key"); err != nil {
+		t.Fatal(err)
+	}
+	if s := c.group.State; s.Yielded != nil || !s.Lease.Open() {
+		t.Errorf("after the takeover: lease %+v, yield %+v", s.Lease, s.Yielded)
+	}
+}
+
+// yieldsFirst commits a yield just before the first proposal.
+type yieldsFirst struct {
+	Cluster
+	yielded bool
+}
+
+func (c *yieldsFirst) Propose(ctx context.Context, command fsm.Command, key string) (uint64, error) {
+	if !c.yielded {
+		c.yielded = true
+		if _, err := c.Cluster.Propose(ctx, fsm.Yield{From: 1}, ""); err != nil {
+			return 0, err
+		}
+	}
+	return c.Cluster.Propose(ctx, command, key)
 }

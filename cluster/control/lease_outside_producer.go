@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,8 +73,8 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	if len(s.Cluster.Producers) == 0 { // no blocks to look for
 		return "it does not know the producer account yet"
 	}
-	if m.mayJoinExistingChain(s, n) {
-		return "its node is at block 1, but has p2p peers outside of the cluster, whose chain may be longer"
+	if why := m.existingChainReason(s, n); why != "" {
+		return why
 	}
 	if now < m.started+peerConnectSlots && hasNoOutsidePeers(s, n) {
 		return "its node has no p2p peer outside of the cluster yet"
@@ -198,7 +199,15 @@ func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string
 			if y := s.Yielded; y != nil {
 				return m.cluster.Propose(ctx, fsm.Reclaim{Yield: y.Index, Grant: d.grant}, key)
 			}
-			return m.cluster.Propose(ctx, *d.grant, key)
+			index, err := m.cluster.Propose(ctx, *d.grant, key)
+			// The leader of a new cluster yields by itself, and may have done so just before this grant.
+			if !errors.Is(err, fsm.ErrYielded) || !Sleep(wait, reportPollInterval) {
+				return index, err
+			}
+			if key != "" { // a refused idempotency key stays refused
+				key += "+"
+			}
+			continue
 		}
 		if !Sleep(wait, m.untilSlot(max(f.Slot+nextBlockSlots, in.now)+1)) {
 			return 0, refuseTakeOver(fmt.Sprintf("the other node still produces for %s: its newest block is %d",

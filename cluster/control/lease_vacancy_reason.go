@@ -24,6 +24,11 @@ func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (r
 	d := planLease(in)
 	switch {
 	case d.grant != nil:
+		// Whether this is a demo chain is the leader's setting. If it is, or if the chain has blocks, the leader acts at once.
+		in.chainMayExist = !chainHasBlocks(s, peers)
+		if wait := firstLeaseReason(in); wait != "" {
+			return wait, takeOverCommand, d.cause
+		}
 		return "", "", d.cause
 	case d.cause == LeaseNoCandidate:
 		for _, c := range Rank(s, peers, at, true) {
