@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"roundtable/api/wire"
@@ -144,4 +145,18 @@ func TestChecksFailForAFolderThatTheServiceCannotWrite(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestChecksFailForAScratchFolderOfAnotherUser(t *testing.T) {
+	p := newPatient(t)
+	scratch := t.TempDir()
+	p.add(fmt.Sprintf("[backup]\nscratch = %q\n[backup.repositories.share]\nurl = %q", scratch, "file://"+t.TempDir()))
+	if code, out := p.backupCheck(); code != exit.OK {
+		t.Errorf("with a writable folder, backup check ended with %d: %s", code, out)
+	}
+	p.host.Access = func(path string, _ uint32) error { return map[string]error{scratch: syscall.EACCES}[path] }
+	if code, out := p.backupCheck(); code != exit.Failed || !strings.Contains(out, "cannot write to "+scratch) {
+		t.Errorf("backup check ended with %d: %s", code, out)
+	}
+	p.expect(doctor.Failed, "permissions", scratch)
 }

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/config"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
@@ -97,10 +98,27 @@ func (e *exam) checkPermissions() {
 		}
 	}
 	e.checkAccess(writes, nil)
+	if err := checkScratchAccess(e.cfg, e.Host.Access); err != nil {
+		e.checkFor("permissions", "").failWith(err, "")
+	}
 	if err := e.cfg.OpenVolume(); err != nil {
 		e.checkFor("permissions", "").warn("on a host with other users: chmod go-w "+hint.Quote(e.cfg.Manager.Home),
 			"%v", err)
 	}
+}
+
+// checkScratchAccess returns an error if this user cannot write to backup.scratch. Other programs may share that
+// folder, so its fix differs from accessFix.
+func checkScratchAccess(c *config.Config, access func(path string, mode uint32) error) error {
+	if !c.HasNode() {
+		return nil
+	}
+	dir := fsutil.NearestExisting(c.Backup.Scratch)
+	if err := access(dir, unix.W_OK); err != nil {
+		return hint.With(fmt.Errorf("backup.scratch: user %s cannot write to %s: %w", userName(), dir, err),
+			"set it to a folder of its own, and make that user the owner")
+	}
+	return nil
 }
 
 func (e *exam) checkAccess(writes, reads []string) {

@@ -24,6 +24,8 @@ type Sandbox struct {
 	// Err says why a part of the sandbox is unknown. That part denies nothing.
 	Err error
 
+	access func(path string, mode uint32) error // as Host.Access
+
 	home string
 	unit attach.Unit // applies from the next start on; nil if no unit runs the home
 	// The mounts of the running manager, and of this process. Both are nil if no manager runs.
@@ -32,7 +34,7 @@ type Sandbox struct {
 
 // FindSandbox reads a home's systemd unit, and the mounts of its manager.
 func FindSandbox(ctx context.Context, host Host, c *config.Config) Sandbox {
-	s := Sandbox{home: c.Manager.Home}
+	s := Sandbox{access: host.Access, home: c.Manager.Home}
 	name := instance.Of(s.home).Unit()
 	unit, err := host.Unit(ctx, name)
 	if err != nil {
@@ -76,9 +78,9 @@ func (s Sandbox) CheckRepository(r config.Repository) error {
 	return errors.Join(s.denials(repositoryPaths(r))...)
 }
 
-// CheckScratch returns an error if the manager cannot write to backup.scratch.
+// CheckScratch returns an error if the manager cannot write to backup.scratch. It must run as the manager's user.
 func (s Sandbox) CheckScratch(c *config.Config) error {
-	return errors.Join(s.denials(s.scratchPaths(c))...)
+	return errors.Join(append(s.denials(s.scratchPaths(c)), checkScratchAccess(c, s.access))...)
 }
 
 // usedPath is a file or folder that the manager needs.
