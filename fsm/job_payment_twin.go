@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Twins are action jobs that make the same payment. While a job is renamed, both names exist: for a moment, or for as
@@ -153,12 +154,39 @@ func (s *State) FiringTwin(j Job, c FireJob) string {
 	return ""
 }
 
+// PayingTwin returns a twin that still runs by itself, and has succeeded since j last did.
+func (s *State) PayingTwin(j Job) (Job, bool) {
+	twins := s.twins(j, func(other Job) bool {
+		return other.Succeeded > j.Succeeded && other.Spec.When != JobSchedule{} && !other.Disabled && !other.Orphaned()
+	})
+	if len(twins) == 0 {
+		return Job{}, false
+	}
+	return twins[0], true
+}
+
+// The ends of the reasons that AlreadyPaid gives. Results store them.
+const (
+	paidByTwin     = "makes the same payment, and has had this run"
+	paidInInterval = "is new, and its interval has not passed since the last payment"
+)
+
+// WasAlreadyPaid reports whether a job's last result is a skip for a reason that AlreadyPaid gave.
+func (j Job) WasAlreadyPaid() bool {
+	if len(j.Results) == 0 {
+		return false
+	}
+	r := j.Results[len(j.Results)-1]
+	hasReason := strings.HasSuffix(r.Text, paidByTwin) || strings.HasSuffix(r.Text, paidInInterval)
+	return r.Outcome == JobSkipped && r.Attempts == 0 && hasReason
+}
+
 // AlreadyPaid returns why the firing that c would start must be skipped, or "".
 func (s *State) AlreadyPaid(j Job, c FireJob) string {
 	t := c.trigger(j)
 	for _, twin := range s.twins(j, anyJob) {
 		if s.covers(paymentOf(twin), j.Spec.When, t) {
-			return fmt.Sprintf("job %q makes the same payment, and has had this run", twin.Spec.ID)
+			return fmt.Sprintf("job %q %s", twin.Spec.ID, paidByTwin)
 		}
 	}
 	if j.Spec.Kind != JobAction || t.Kind != TriggerEvent || j.Spec.When.Follows == "" {
@@ -170,7 +198,7 @@ func (s *State) AlreadyPaid(j Job, c FireJob) string {
 	isNew := first.Spec.Kind != JobAction && first.Counts.Done == 1
 	last := s.LastSuccess(j)
 	if isNew && first.Spec.When.After != 0 && last != 0 && t.At < last+first.Spec.When.After {
-		return fmt.Sprintf("job %q is new, and its interval has not passed since the last payment", first.Spec.ID)
+		return fmt.Sprintf("job %q %s", first.Spec.ID, paidInInterval)
 	}
 	return ""
 }

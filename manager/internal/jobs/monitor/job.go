@@ -69,6 +69,9 @@ func (j job) checkFailures() {
 	if j.Failures > 1 {
 		d.Detail("; %d runs have failed", j.Failures)
 	}
+	if twin, ok := j.snapshot.State.PayingTwin(j.Job); ok {
+		d.Detail("; job %s made the same payment %s ago", twin.Spec.ID, ageText(j.snapshot, twin.Succeeded))
+	}
 	if j.Succeeded != 0 {
 		d.Detail("; its last success was %s ago", ageText(j.snapshot, j.Succeeded))
 	}
@@ -144,12 +147,19 @@ func (j job) checkProgress() {
 	missed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts == 0 })
 	postponed := j.trailingSkips(func(r fsm.JobResult) bool { return r.Attempts > 0 })
 	_, lib := schedule.Head(s.State, s.Peers, s.Now)
+	if j.WasAlreadyPaid() { // the advice for a missed run would pay twice
+		missed = nil
+	}
 	lag, _ := lagOf(j.Job, lib)
+	twin, hasTwin := s.State.PayingTwin(j.Job)
 	switch {
 	case o.Stuck && o.Since.IsZero():
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits)
 	case o.Stuck && s.Now.Sub(o.Since) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits).SinceAbout(o.Since.UnixMilli())
+	case hasTwin && j.Firing == nil && (j.WasAlreadyPaid() || j.intervalHasPassed()):
+		j.add(wire.AlertJobOverdue, "job %s leaves its runs to another job", id).
+			Detail(": %s makes the same payment", twin.Spec.ID)
 	case len(missed) > 0 && !j.Spec.HasRange() && !j.hasAttempts() && age(s, j.Succeeded) > maxStartDelay:
 		j.add(wire.AlertJobOverdue, "job %s skipped its last run", id).
 			Detail("%s", reasonSuffix(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
@@ -173,6 +183,12 @@ func (j job) trailingSkips(match func(fsm.JobResult) bool) []fsm.JobResult {
 		i--
 	}
 	return j.Results[i:]
+}
+
+// intervalHasPassed reports whether a job with an After schedule would be due by its own last success.
+func (j job) intervalHasPassed() bool {
+	after := j.Spec.When.After
+	return after != 0 && j.Succeeded+after+j.Spec.Jitter < j.snapshot.Now.UnixMilli()
 }
 
 func (j job) hasAttempts() bool { return j.Firing != nil && j.Firing.Attempts > 0 }

@@ -76,6 +76,27 @@ func skip(j *fsm.Job, n, attempts int, d time.Duration) {
 	}
 }
 
+// newTwin makes j an action, and returns a job with the same payment that has just succeeded. The caller stores it.
+func newTwin(j *fsm.Job) fsm.Job {
+	j.Spec.Kind = fsm.JobAction
+	j.Spec.HasProgram = false
+	j.Spec.Action = fsm.ActionSpec{Account: "eosio.token", Name: "transfer", Data: `{"to":"alice"}`}
+	twin := *j
+	twin.Spec.ID = "pay"
+	j.Succeeded = ago(2 * day)
+	return twin
+}
+
+// skipForTwin stores a twin, and skips the run of j that the twin has had.
+func skipForTwin(s *status.Snapshot, j *fsm.Job, twin fsm.Job) {
+	twin.Results = []fsm.JobResult{{Trigger: fsm.TriggerSchedule, Outcome: fsm.JobDone, Attempts: 1}}
+	s.State.Jobs[twin.Spec.ID] = twin
+	before := *j
+	before.Due = twin.Fired
+	reason := s.State.AlreadyPaid(before, fsm.FireJob{})
+	j.Results = append(j.Results, fsm.JobResult{Outcome: fsm.JobSkipped, Ended: ago(10 * time.Minute), Text: reason})
+}
+
 // follow makes j a range that follows the chain, and is running.
 func follow(j *fsm.Job, lag uint32) {
 	j.Spec.When, j.Due, j.Spec.Range, j.Cursor = fsm.JobSchedule{}, 0, fsm.RangeSpec{Piece: 100, Parallel: 1}, testLIB-lag
@@ -140,6 +161,23 @@ var ruleCases = []struct {
 	{"no member, so it is skipped", func(s snapshot, j jobState) { stopNodes(s); skip(j, 7, 0, 8*time.Minute) },
 		"warning job_overdue: job feed skipped its last run: why"},
 	{"a skip just after a success", func(_ snapshot, j jobState) { skip(j, 1, 0, 2*time.Minute) }, ""},
+	{"a run that another job has paid", func(s snapshot, j jobState) { skipForTwin(s, j, newTwin(j)) },
+		"info job_overdue: job feed leaves its runs to another job: pay makes the same payment"},
+	{"a run that a job has paid before it was replaced", func(s snapshot, j jobState) {
+		twin := newTwin(j)
+		twin.Disabled = true
+		skipForTwin(s, j, twin)
+	}, ""},
+	{"an interval that another job keeps restarting", func(s snapshot, j jobState) {
+		s.State.Jobs["pay"] = newTwin(j)
+		j.Spec.When, j.Due = fsm.JobSchedule{After: day.Milliseconds()}, 0
+	}, "info job_overdue: job feed leaves its runs to another job: pay"},
+	{"the same payment at other times", func(s snapshot, j jobState) { s.State.Jobs["pay"] = newTwin(j) }, ""},
+	{"failing, while another job pays", func(s snapshot, j jobState) {
+		s.State.Jobs["pay"] = newTwin(j)
+		j.Succeeded = ago(time.Minute)
+		fail(j)
+	}, "warning job_failing: job feed is failing: 100%s down; 2 runs have failed; job pay made the same payment 29 s ago"},
 	{"no worker, ever", func(_ snapshot, j jobState) {
 		*j = fsm.Job{Spec: fsm.JobSpec{
 			ID: "feed", Kind: fsm.JobWorker, Needs: "index", Range: fsm.RangeSpec{Piece: 1, Parallel: 1},
