@@ -305,6 +305,7 @@ func (p *planView) backupStopBlocker(id string) string {
 		return ""
 	case id == p.holder:
 		return id + " holds the lease"
+	case p.holder != "" && p.peers[id].Report.Forked: // it is of no use, and the holder may need it as a peer
 	case reason != "":
 		return reason
 	}

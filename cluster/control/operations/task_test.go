@@ -85,6 +85,14 @@ func withOutsideProducer(w *operationFixture) {
 	w.s.Lease.Released, w.s.Yielded = true, &fsm.Yielded{From: w.s.Lease.Last + 1}
 }
 
+func forked(id string) func(*operationFixture) {
+	return func(w *operationFixture) {
+		p := w.peers[id]
+		p.Report.Forked = true
+		w.peers[id] = p
+	}
+}
+
 func staleLease(w *operationFixture) { w.s.Lease.Incarnation = "old" }
 
 func TestPlanTask(t *testing.T) {
@@ -159,24 +167,25 @@ func TestPlanTask(t *testing.T) {
 		"stored":                              {backup(data, fsm.StepStore, "c").ended("c", ""), "done: "},
 		"not stored":                          {backup(data, fsm.StepStore, "c").ended("c", "disk full"), "failed: c: disk full"},
 
-		"a restore":                              {restore(fsm.StepValidate, "b"), "turn fetch of b for 2h0m0s"},
-		"of a node that is down":                 {restore(fsm.StepValidate, "b").down("b"), "turn fetch of b for 2h0m0s"},
-		"of the holder":                          {restore(fsm.StepValidate, "a"), "wait: a is the holder and cannot be restored"},
-		"of a holder that was restarted":         {restore(fsm.StepValidate, "a").with(staleLease), "turn fetch of a for 2h0m0s"},
-		"of one that is away":                    {restore(fsm.StepValidate, "b").dead("b"), "wait: b is not alive"},
-		"fetched":                                {restore(fsm.StepFetch, "b").ended("b", ""), "turn replace of b for 2h0m0s"},
-		"fetched, the other is sick":             {restore(fsm.StepFetch, "b").ended("b", "").sick("c"), "wait: no fit standby would be left while the node of b is stopped: c is sick"},
-		"fetched, both are down":                 {restore(fsm.StepFetch, "b").ended("b", "").down("b", "c"), "turn replace of b for 2h0m0s"},
-		"fetched, down and in our window":        {restore(fsm.StepFetch, "b").ended("b", "").down("b").with(atWindowSlot(3)).with(withSchedule(21, 0)), "turn replace of b for 2h0m0s"},
-		"fetched, down, and the holder is sick":  {restore(fsm.StepFetch, "b").ended("b", "").down("b").sick("a"), "wait: the holder a is sick"},
-		"fetched, all are down":                  {restore(fsm.StepFetch, "b").ended("b", "").down("a", "b", "c").outage(), "turn replace of b for 2h0m0s"},
-		"of the only one, whose lease is stale":  {restore(fsm.StepFetch, "a").ended("a", "").with(without("b", "c")).with(staleLease).down("a").outage(), "turn replace of a for 2h0m0s"},
-		"replaced":                               {restore(fsm.StepReplace, "b").ended("b", ""), "done: "},
-		"a verification":                         {taskAt(fsm.KindVerify, "", fsm.StepValidate, ""), "turn check of c for 2h0m0s"},
-		"by a node that is down":                 {taskAt(fsm.KindVerify, "", fsm.StepValidate, "").down("b"), "turn check of b for 2h0m0s"},
-		"a sweep":                                {taskAt(fsm.KindSweep, "", fsm.StepValidate, ""), "turn sweep of c for 2h0m0s"},
-		"a sweep by the holder, if nobody else":  {taskAt(fsm.KindSweep, "", fsm.StepValidate, "").dead("b").dead("c"), "turn sweep of a for 2h0m0s"},
-		"a scan where nobody has the repository": {taskAt(fsm.KindScan, "", fsm.StepValidate, "").with(withRepositories("a", "x")).with(withRepositories("b", "x")).with(withRepositories("c", "x")).with(of("b")), `wait: b has no repository "main" in its configuration`},
+		"a restore":                               {restore(fsm.StepValidate, "b"), "turn fetch of b for 2h0m0s"},
+		"of a node that is down":                  {restore(fsm.StepValidate, "b").down("b"), "turn fetch of b for 2h0m0s"},
+		"of the holder":                           {restore(fsm.StepValidate, "a"), "wait: a is the holder and cannot be restored"},
+		"of a holder that was restarted":          {restore(fsm.StepValidate, "a").with(staleLease), "turn fetch of a for 2h0m0s"},
+		"of one that is away":                     {restore(fsm.StepValidate, "b").dead("b"), "wait: b is not alive"},
+		"fetched":                                 {restore(fsm.StepFetch, "b").ended("b", ""), "turn replace of b for 2h0m0s"},
+		"fetched, the other is sick":              {restore(fsm.StepFetch, "b").ended("b", "").sick("c"), "wait: no fit standby would be left while the node of b is stopped: c is sick"},
+		"fetched, both are down":                  {restore(fsm.StepFetch, "b").ended("b", "").down("b", "c"), "turn replace of b for 2h0m0s"},
+		"fetched, down and in our window":         {restore(fsm.StepFetch, "b").ended("b", "").down("b").with(atWindowSlot(3)).with(withSchedule(21, 0)), "turn replace of b for 2h0m0s"},
+		"fetched, down, and the holder is sick":   {restore(fsm.StepFetch, "b").ended("b", "").down("b").sick("a"), "wait: the holder a is sick"},
+		"fetched, forked, and the holder is sick": {restore(fsm.StepFetch, "b").ended("b", "").with(forked("b")).sick("a"), "turn replace of b for 2h0m0s"},
+		"fetched, all are down":                   {restore(fsm.StepFetch, "b").ended("b", "").down("a", "b", "c").outage(), "turn replace of b for 2h0m0s"},
+		"of the only one, whose lease is stale":   {restore(fsm.StepFetch, "a").ended("a", "").with(without("b", "c")).with(staleLease).down("a").outage(), "turn replace of a for 2h0m0s"},
+		"replaced":                                {restore(fsm.StepReplace, "b").ended("b", ""), "done: "},
+		"a verification":                          {taskAt(fsm.KindVerify, "", fsm.StepValidate, ""), "turn check of c for 2h0m0s"},
+		"by a node that is down":                  {taskAt(fsm.KindVerify, "", fsm.StepValidate, "").down("b"), "turn check of b for 2h0m0s"},
+		"a sweep":                                 {taskAt(fsm.KindSweep, "", fsm.StepValidate, ""), "turn sweep of c for 2h0m0s"},
+		"a sweep by the holder, if nobody else":   {taskAt(fsm.KindSweep, "", fsm.StepValidate, "").dead("b").dead("c"), "turn sweep of a for 2h0m0s"},
+		"a scan where nobody has the repository":  {taskAt(fsm.KindScan, "", fsm.StepValidate, "").with(withRepositories("a", "x")).with(withRepositories("b", "x")).with(withRepositories("c", "x")).with(of("b")), `wait: b has no repository "main" in its configuration`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := c.w.decide(); got != c.want {
