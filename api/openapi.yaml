@@ -2167,7 +2167,7 @@ components:
         program: {type: boolean, description: "True if the job file names a program"}
         action: {$ref: "#/components/schemas/JobAction"}
         needs: {type: string, description: "The ability that a worker must have"}
-        params: {nullable: true, description: "Any JSON, passed to each attempt"}
+        params: {nullable: true, description: "Any JSON, passed to each attempt. Omitted for the role `read`"}
         range: {$ref: "#/components/schemas/JobRange"}
         keep: {type: string, description: "Default lifetime of an item; omitted: forever"}
         removes: {type: boolean}

@@ -89,8 +89,8 @@ type JobDefinition struct {
 
 	Program bool            `json:"program"` // its file specifies a program
 	Action  *JobAction      `json:"action,omitempty"`
-	Needs   string          `json:"needs,omitempty"` // the capability a worker must have
-	Params  json.RawMessage `json:"params,omitempty"`
+	Needs   string          `json:"needs,omitempty"`  // the capability a worker must have
+	Params  json.RawMessage `json:"params,omitempty"` // omitted for the role read
 	Range   *JobRange       `json:"range,omitempty"`
 	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted if unlimited
 	Removes bool            `json:"removes,omitempty"`

@@ -169,6 +169,22 @@ func TestAnyMemberServesTheLogs(t *testing.T) {
 	})
 }
 
+func TestAReaderSeesNoParameters(t *testing.T) {
+	w := newWorld(t)
+	w.addRange()
+	spec := w.job().Spec
+	spec.Params = `{"password":"swordfish"}`
+	w.apply(fsm.PutJob{Spec: spec})
+	for role, want := range map[string]string{fsm.RoleRead: "", fsm.RoleOperate: spec.Params} {
+		w.addToken(role, role)
+		job, err := w.client(role, "a").Job(t.Context(), spec.ID)
+		must(t, err)
+		if got := strings.Join(strings.Fields(string(job.Definition.Params)), ""); got != want {
+			t.Errorf("%s sees %q, want %q", role, got, want)
+		}
+	}
+}
+
 func TestAReaderSeesNeitherStateNorPlaces(t *testing.T) {
 	const secret = "Planted4711"
 	w := newWorld(t)

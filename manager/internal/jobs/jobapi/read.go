@@ -12,7 +12,8 @@ import (
 	"roundtable/internal/lib/redact"
 )
 
-// seesJobData reports whether a client may see jobs' states and their items' places, which may contain any secret.
+// seesJobData reports whether a client may see jobs' parameters, states and items' places, which may contain any
+// secret.
 func seesJobData(r *api.Request) bool { return r.Require(wire.Operate) == nil }
 
 // visibleTo returns a job without what the client may not see.
@@ -20,6 +21,7 @@ func visibleTo(r *api.Request, v wire.Job) wire.Job {
 	if seesJobData(r) {
 		return v
 	}
+	v.Definition.Params = nil
 	v.State = nil
 	if v.Firing != nil && v.Firing.Trigger == fsm.TriggerRemoval {
 		v.Firing.Subject = redact.Hidden
