@@ -59,7 +59,7 @@ func (h Hook) Run(ctx context.Context) (private.Output, error) {
 }
 
 // outputNote ends the error of an operator's program whose output was logged.
-const outputNote = " (roundtable logs has its output)"
+const outputNote = " (its output is in: roundtable logs MEMBER)"
 
 // logHookOutput logs what an operator's program printed, and reports whether there was anything. The output of a failure
 // has the highest level, so that no setting discards it.

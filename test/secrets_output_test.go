@@ -127,7 +127,7 @@ type printers struct {
 var encodings = []func(secret []byte) string{
 	hex.EncodeToString, base64.StdEncoding.EncodeToString, base32.StdEncoding.EncodeToString,
 	func(secret []byte) string { return url.QueryEscape(string(secret)) },
-	func(secret []byte) string { return strings.Trim(fmt.Sprint(secret), "[]") },
+	func(secret []byte) string { return strings.Trim(fmt.Sprintf("%d", secret), "[]") },
 	func(secret []byte) string { // plain words
 		var words []byte
 		for i, c := range secret {

@@ -12,7 +12,7 @@ type Error struct {
 	Confirm string `json:"confirm,omitempty"`
 }
 
-// ConfirmAny, in place of an Error.Confirm, lets a request drop any settings.
+// ConfirmAny lets a request drop any settings, in place of an Error.Confirm.
 const ConfirmAny = "yes"
 
 // Error returns the message.

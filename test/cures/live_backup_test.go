@@ -27,7 +27,7 @@ func liveBackups(c *cluster) {
 		c.expect(backUpData, "a volume driver copies only the data folder")
 		return
 	}
-	c.expect(backUpData, "roundtable logs has its output")
+	c.expect(backUpData, "its output is in: roundtable logs")
 	c.awaitOutput("roundtable logs "+c.last.ID+" --level error", "no-such-volume")
 }
 

@@ -65,7 +65,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 		{name: "a full disk", body: wire.UpgradeRequest{Tag: "v2.0.6"}, reason: []string{b.Members[1].ID, "room"}, root: true},
 		{name: "an archive without nodeos", body: wire.UpgradeRequest{Tag: "v2.0.7"}, reason: []string{"nodeos"}},
 		{name: "what is no archive", body: wire.UpgradeRequest{Tag: "v2.0.8"}, reason: []string{"archive"}},
-		{name: "a hook that fails", body: wire.UpgradeRequest{Tag: next}, reason: []string{"exit code 3", "roundtable logs has its output"}, step: "switch"},
+		{name: "a hook that fails", body: wire.UpgradeRequest{Tag: next}, reason: []string{"exit code 3", "its output is in: roundtable logs"}, step: "switch"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.root && !root {

@@ -1,5 +1,5 @@
-// Package secrets lists the exact values of a member's own credentials, so that package redact can hide them. A value is
-// secret because of where it is stored, never because of how it looks.
+// Package secrets lists the exact values of a member's own credentials, so that package redact can hide them. A
+// value is secret because of where it is stored, never because of how it looks.
 package secrets
 
 import (

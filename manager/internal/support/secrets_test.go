@@ -17,7 +17,7 @@ func TestOnlyCredentialsAreHiddenInOurOwnSentences(t *testing.T) {
 		"AWS_REGION=ap-southeast-2\nexport AWS_SECRET_ACCESS_KEY='battery staple'\n")
 	const store = "s3://wax-mainnet-backups/x?region=ap-southeast-2"
 	c.Backup.Repositories = map[string]config.Repository{"far": {URL: store, EnvFile: envFile}}
-	c.Cluster.OutsideAPIs = []string{"https://me:swordfish@api.example.org", "https://api.example.com/mainnet?key=my-horse"}
+	c.Cluster.OutsideAPIs = []string{"https://me:swordfish@api.example.org", "https://example.com/mainnet?key=my-horse"}
 	c.Node.Args = []string{"--queue-host=wax-queue-server"}
 	c.Node.Env = map[string]string{"A": "production"}
 	files.Write(t, c.Notify.HeartbeatFile, "https://monitor.example/Zq7marker/wax-producer-1")
