@@ -266,7 +266,7 @@ func TestStage(t *testing.T) {
 	next := *r.Cfg
 	next.Upgrade.Folders = map[string]string{"v1.9.4": filepath.Join(r.Cfg.Manager.Home, "elsewhere")}
 	next.Upgrade.Rollout, next.Upgrade.StepTimeout = "manual", 0
-	next.Upgrade.Hook = r.File("hook", "#!/bin/sh\nenv | grep ^ROUNDTABLE_ | sort\n[ \"$ROUNDTABLE_TAG\" = v1.9.0 ]\n")
+	next.Upgrade.Hook = r.File("hook", "#!/bin/sh\nenv | grep ^ROUNDTABLE_ | sort | tee \"$0.env\"\n[ \"$ROUNDTABLE_TAG\" = v1.9.0 ]\n")
 	before := h.View()
 	h.Configure(&next)
 	if v := h.View(); v.Auto || v.Limit != 0 || !before.Auto || before.Limit == 0 {
@@ -280,10 +280,14 @@ func TestStage(t *testing.T) {
 		t.Errorf("a folder elsewhere, with a checksum: %q %v", what, err)
 	}
 	h.Node.Monitor = node.NewMonitor(node.MonitorConfig{Client: noderig.Must[*node.Client](t)(node.NewClient(node.ClientConfig{Addr: r.Cfg.Node.HTTP}))})
-	if err := h.Ready(t.Context(), fsm.Upgrade{Tag: "v1.9.0"}); err != nil || !strings.Contains(r.Said(), "ROUNDTABLE_BLOCK=0 | ROUNDTABLE_HOME="+r.Cfg.Manager.Home+" | ROUNDTABLE_MEMBER=m1 | ROUNDTABLE_TAG=v1.9.0") {
+	if err := h.Ready(t.Context(), fsm.Upgrade{Tag: "v1.9.0"}); err != nil {
 		t.Errorf("the hook: %v\n%s", err, r.Said())
 	}
-	if err := h.Ready(t.Context(), fsm.Upgrade{Tag: "v1.9.4"}); err == nil || !strings.Contains(err.Error(), "exit code 1") || !strings.Contains(err.Error(), "ROUNDTABLE_TAG=v1.9.4") {
+	want := "ROUNDTABLE_BLOCK=0\nROUNDTABLE_HOME=" + r.Cfg.Manager.Home + "\nROUNDTABLE_MEMBER=m1\nROUNDTABLE_TAG=v1.9.0\n"
+	if got, err := os.ReadFile(next.Upgrade.Hook + ".env"); string(got) != want {
+		t.Errorf("the hook's environment: got %q, %v, want %q", got, err, want)
+	}
+	if err := h.Ready(t.Context(), fsm.Upgrade{Tag: "v1.9.4"}); err == nil || !strings.Contains(err.Error(), "exit code 1") || strings.Contains(err.Error(), "ROUNDTABLE_TAG") {
 		t.Errorf("a hook that says no: %v", err)
 	}
 }
