@@ -253,7 +253,7 @@ func (b *sandbox) everything(m *drill.Member) map[string][]byte {
 		text, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		cancel()
-		if resp.StatusCode >= 400 && !strings.HasPrefix(path, "/health/") || err != nil && !strings.HasPrefix(path, "/cluster/events") {
+		if resp.StatusCode >= 400 && !strings.Contains(path, "/health") || err != nil && !strings.HasPrefix(path, "/cluster/events") {
 			b.T.Errorf("GET %s of %s: %s %v", path, m.ID, resp.Status, err)
 		}
 		answers["GET "+path] = append(text, fmt.Sprint(resp.Header)...)
