@@ -1,12 +1,17 @@
 package test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
@@ -83,6 +88,14 @@ var plantedOutages = map[string]func(o *outage){
 		o.expect("is not producing", "The cluster is cut off from the chain")
 	},
 	"another node": func(o *outage) {
+		// A cluster that has never signed would yield instead.
+		o.Eventually(2*time.Minute, "a signed window", func(ctx context.Context) error {
+			round, err := o.API().Round(ctx)
+			if err == nil && !slices.ContainsFunc(round.Windows, func(w wire.Window) bool { return w.Signed > 0 }) {
+				return errors.New("none is counted yet")
+			}
+			return err
+		})
 		for _, m := range o.Members {
 			box.Must(o.T, o.KillManager(m))
 		}
