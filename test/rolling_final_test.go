@@ -89,6 +89,8 @@ func rollByReloads(t *testing.T, release string) {
 	for _, m := range b.Managers() {
 		m.Program = installed
 	}
+	// Its default has changed, which would restart the reader's node.
+	box.EditConfig(t, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nconsole = false"})
 	b.addRollingJobs()
 	b.Up()
 	b.awaitWork()
