@@ -21,7 +21,6 @@ import (
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/s3params"
 	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
 
@@ -301,7 +300,7 @@ func (c *Config) Missing() error {
 		var keys []age.Identity
 		text, err := ReadKey(r.EncryptionKeyFile)
 		if err == nil {
-			keys, err = age.ParseIdentities(bytes.NewReader(usertext.Tidy([]byte(text))))
+			keys, err = age.ParseIdentities(bytes.NewReader(textfile.Tidy([]byte(text))))
 		}
 		switch {
 		case err != nil:

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,9 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
-
 	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/internal/lib/userpath"
 	"roundtable/textfile"
 )
@@ -63,14 +63,9 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be UTF-8 text"}
 	}
 	var doc map[string]any
-	if err := textlimit.UnmarshalTOML(text, &doc); err != nil {
-		p := &Problem{File: file, Message: strings.TrimPrefix(err.Error(), "toml: "),
-			Hint: "the file must be TOML: key = value lines, text in quotes, and each [section] only once"}
-		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
-			row, col := at.Position()
-			p.File = fmt.Sprintf("%s:%d:%d", file, row, col)
-		}
-		return nil, p
+	if e, failed := errors.AsType[*tomlfile.Error](tomlfile.Unmarshal(text, &doc)); failed {
+		return nil, &Problem{File: e.In(file), Message: e.Cause,
+			Hint: cmp.Or(e.Advice, "the file must be TOML: key = value lines, text in quotes, and each [section] only once")}
 	}
 	var found problems
 	c.putAll(doc, "", &found)
@@ -173,12 +168,13 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 	}
 	c.origin[key] = origin
 	if _, ok := tableEntryType(f.value.Type()); ok {
-		var doc struct{ V any }
-		if err := textlimit.UnmarshalTOML([]byte("V = "+value), &doc); err != nil {
-			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not valid TOML", Hint: `such as { NAME = { url = "file:///folder" } }`})
+		table, err := tomlfile.Value(value)
+		if err != nil {
+			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not valid TOML: " + err.Error(),
+				Hint: `such as { NAME = { url = "file:///folder" } }`})
 			return
 		}
-		c.putTable(f, doc.V, origin, found)
+		c.putTable(f, table, origin, found)
 	} else if err := f.parse(value); err != nil {
 		*found = append(*found, &Problem{File: origin, Key: key, Value: f.showRaw(value), Message: err.Error(), Hint: seeReference})
 	}

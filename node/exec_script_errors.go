@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"roundtable/textfile"
 )
 
 // firstLine returns the start of a file up to its first newline; nil if it cannot be read.
@@ -39,7 +41,7 @@ func explainStart(path string, err error) error {
 	line := firstLine(path)
 	command, script := bytes.CutPrefix(line, []byte("#!"))
 	switch words := bytes.Fields(command); {
-	case bytes.HasPrefix(line, []byte("\xef\xbb\xbf")), bytes.HasPrefix(line, []byte("\xff\xfe")):
+	case textfile.HasByteOrderMark(line):
 		return fmt.Errorf("%w: the script begins with a byte order mark; save it as UTF-8 without one", err)
 	case script && len(words) > 0:
 		return fmt.Errorf("%w: the script's interpreter %q cannot be run", err, words[0])

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // CA signs the members' certificates. Every cluster has its own and trusts no other.
@@ -166,8 +166,12 @@ func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 
 // ParseCertificates parses all certificates in a PEM file, which must have at least one.
 func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
+	text, err := textfile.DecodeTidy(text)
+	if err != nil {
+		return nil, err
+	}
 	var list []*x509.Certificate
-	for block, rest := pem.Decode(usertext.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != certBlock {
 			return nil, fmt.Errorf("found a %s in a file that must contain only certificates", strings.ToLower(block.Type))
 		}
@@ -185,7 +189,11 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 
 // parseKey parses a private key written by us or by openssl ecparam.
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
-	for block, rest := pem.Decode(usertext.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
+	text, err := textfile.DecodeTidy(text)
+	if err != nil {
+		return nil, err
+	}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		var key crypto.PrivateKey
 		var err error
 		switch block.Type {

@@ -19,7 +19,7 @@ import (
 	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // Files holds the paths of a member's TLS files. CAKey exists on the founder, and wherever the operator copied it.
@@ -55,11 +55,16 @@ func NewGossipKey() []byte {
 // ParseGossipKeys parses a gossip key file. It has several lines during a key rotation: the first key encrypts, and all
 // of them decrypt.
 func ParseGossipKeys(text []byte) ([][]byte, error) {
+	text, err := textfile.DecodeTidy(text)
+	if err != nil {
+		return nil, fmt.Errorf("security: the gossip key: %w", err)
+	}
 	var keys [][]byte
-	for line := range strings.FieldsSeq(string(usertext.Tidy(text))) {
+	for line := range strings.FieldsSeq(string(text)) {
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(key) != GossipKeySize {
-			return nil, fmt.Errorf("security: a gossip key must be %d bytes in base64, on a line of its own", GossipKeySize)
+			err = fmt.Errorf("security: a gossip key must be %d bytes in base64, on a line of its own", GossipKeySize)
+			return nil, textfile.Explain(err, string(text))
 		}
 		keys = append(keys, key)
 	}
@@ -87,7 +92,7 @@ func (f Files) read() (*credentials, error) {
 		if err := redact.CheckPath(file); err != nil && file == f.Key {
 			return nil, fmt.Errorf("security: tls.key: %w", err)
 		}
-		b, err := usertext.Read(file)
+		b, err := textfile.ReadTidy(file)
 		if err != nil {
 			return nil, fmt.Errorf("security: %w", err)
 		}
@@ -95,7 +100,7 @@ func (f Files) read() (*credentials, error) {
 	}
 	pair, err := tls.X509KeyPair(m.text[1], m.text[2])
 	if err != nil {
-		if b, readErr := usertext.Read(f.nextKey()); readErr == nil {
+		if b, readErr := textfile.ReadTidy(f.nextKey()); readErr == nil {
 			if pair, err = tls.X509KeyPair(m.text[1], b); err == nil {
 				m.text[2] = b
 				if err := os.Rename(f.nextKey(), f.Key); err != nil {
@@ -222,14 +227,14 @@ var errReplacedKey = fmt.Errorf("%w: its tls.ca_key is not the key of the curren
 // ca loads the CA with its key, and the bundle of trusted CAs. A key counts as missing if its CA is not trusted, or is
 // older than the issuer of this member's certificate. Whatever it signed would be refused once that CA is forgotten.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
-	key, err := usertext.Read(f.CAKey)
+	key, err := textfile.ReadTidy(f.CAKey)
 	if errors.Is(err, fs.ErrNotExist) || f.CAKey == "" {
 		return nil, nil, ErrNoCA
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
-	if bundle, err = usertext.Read(f.CA); err != nil {
+	if bundle, err = textfile.ReadTidy(f.CA); err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
 	ca, err = LoadCA(bundle, key)

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // joinPrefix is the start of every join string.
@@ -46,8 +46,11 @@ func (j Join) String() string { return fmt.Sprintf("join of %s through %v", j.Me
 // ParseJoin parses a join string, ignoring any whitespace that was copied along with it.
 func ParseJoin(text string) (Join, error) {
 	var j Join
-	text = string(usertext.Decode([]byte(text))) // it may come from a file
-	rest, ok := strings.CutPrefix(strings.TrimSpace(text), joinPrefix)
+	text = textfile.CleanValue(text)
+	if err := textfile.CheckASCII(text); err != nil {
+		return j, fmt.Errorf("%w: %w", ErrJoin, err)
+	}
+	rest, ok := strings.CutPrefix(text, joinPrefix)
 	if !ok || len(rest) > maxJoin {
 		return j, fmt.Errorf("%w: it must begin with %s", ErrJoin, joinPrefix)
 	}

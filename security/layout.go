@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // Found sets up a new cluster's credentials: it creates the CA and gossip key in the founder's home, and returns the CA
@@ -101,7 +101,7 @@ func (f Files) Put(issued Issued, gossipKey []byte) error {
 }
 
 func readOrCreate(file string, create func() ([]byte, error)) ([]byte, error) {
-	switch b, err := usertext.Read(file); {
+	switch b, err := textfile.ReadTidy(file); {
 	case err == nil:
 		return b, nil
 	case !errors.Is(err, fs.ErrNotExist):

@@ -13,7 +13,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member
@@ -38,7 +38,7 @@ func successors(cas []*x509.Certificate, c *x509.Certificate) []*x509.Certificat
 
 // isIssuedBySuccessor reports whether this member has a certificate from a CA that is newer than the given one.
 func (f Files) isIssuedBySuccessor(ca *CA, bundle []byte) bool {
-	text, readErr := usertext.Read(f.Cert)
+	text, readErr := textfile.ReadTidy(f.Cert)
 	chain, chainErr := ParseCertificates(text)
 	cas, bundleErr := ParseCertificates(bundle)
 	if errors.Join(readErr, chainErr, bundleErr) != nil {
@@ -64,7 +64,7 @@ func (f Files) LastCA() string {
 // NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent,
 // and does not need the old key, which may be lost.
 func (f Files) NewCA(cluster string, now time.Time) error {
-	bundle, err := usertext.Read(f.CA)
+	bundle, err := textfile.ReadTidy(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
@@ -101,12 +101,12 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	return durable.Write(f.CA, usertext.Append(bundle, ca.Cert()))
+	return durable.Write(f.CA, textfile.Append(bundle, ca.Cert()))
 }
 
 // UseCA makes the next CA the signing one. The previous CA's key is kept next to it.
 func (f Files) UseCA() error {
-	next, err := usertext.Read(f.nextCAKey())
+	next, err := textfile.ReadTidy(f.nextCAKey())
 	if errors.Is(err, fs.ErrNotExist) {
 		return hint.New("security: there is no next CA: "+f.nextCAKey(),
 			"run this once, on the member where you ran: roundtable certificate ca new")
@@ -114,14 +114,14 @@ func (f Files) UseCA() error {
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
-	bundle, err := usertext.Read(f.CA)
+	bundle, err := textfile.ReadTidy(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
 	if _, err := LoadCA(bundle, next); err != nil {
 		return err
 	}
-	last, err := usertext.Read(f.CAKey)
+	last, err := textfile.ReadTidy(f.CAKey)
 	if err == nil {
 		err = durable.Write(f.previousCAKey(), last)
 	}
@@ -176,7 +176,7 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 // isUnusedCA reports whether this member has made a CA with NewCA, and has not called UseCA since. On error it returns
 // false, so the CA counts as in use.
 func (f Files) isUnusedCA(c *x509.Certificate) bool {
-	key, err := usertext.Read(f.nextCAKey())
+	key, err := textfile.ReadTidy(f.nextCAKey())
 	if err != nil {
 		return false
 	}

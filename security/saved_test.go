@@ -9,6 +9,7 @@ import (
 
 	"roundtable/internal/lib/textlimit"
 	"roundtable/test/files"
+	"roundtable/textfile"
 )
 
 // A member's files work however they were saved, and both ways of adding a CA keep the one that was there.
@@ -52,7 +53,7 @@ func TestGossipKeyAsUsersSaveIt(t *testing.T) {
 func TestJoinStringAsUsersSaveIt(t *testing.T) {
 	want := join()
 	for form, saved := range files.AsSaved(want.Text() + "\n") {
-		line, _ := textlimit.ReadLine(strings.NewReader(saved)) // a missing newline is reported with the line
+		line, _ := textlimit.ReadLine(textfile.NewReader(strings.NewReader(saved))) // a missing newline is reported with the line
 		if got, err := ParseJoin(line); err != nil || got.Member != want.Member {
 			t.Errorf("%s: got member %q and %v, want %q", form, got.Member, err, want.Member)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/feature/tlskey"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // A certificate has the date of its issuer's clock. If that clock was ahead, the certificate is not valid yet once the
@@ -61,7 +61,7 @@ func (k *CertManager) keepPrevious() error {
 	if !valid {
 		return nil
 	}
-	return durable.Write(k.cfg.previousPair(), usertext.Append(m.text[1], m.text[2]))
+	return durable.Write(k.cfg.previousPair(), textfile.Append(m.text[1], m.text[2]))
 }
 
 // clientPair returns the pair to present to a server: the previous one while only that one is valid.
@@ -71,7 +71,7 @@ func (k *CertManager) clientPair(m *credentials) *tls.Certificate {
 		return &m.pair
 	}
 	// Without a usable previous pair, the server's refusal of the current one explains the problem best.
-	text, err := usertext.Read(k.cfg.previousPair())
+	text, err := textfile.ReadTidy(k.cfg.previousPair())
 	if err != nil {
 		return &m.pair
 	}

@@ -1,59 +1,82 @@
-// Package textfile decodes text files as saved by editors: UTF-8 with or without a byte order mark, and UTF-16 with one (Notepad's
-// "Unicode"). Use Read or Decode for every file written by hand.
+// Package textfile turns the bytes of a file that a person wrote into text, and deals with the characters that come with
+// text from a web page. Decode each input once, where it comes in. Begin with Decode; pasted.go has the rule for pasted
+// characters, and tidy.go prepares keys and certificates. No error quotes more than one character, which is never ASCII
+// text.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"unicode/utf16"
+	"io"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"roundtable/internal/lib/textlimit"
 )
 
-// ErrEncoding means that a file's first bytes indicate no known encoding. The error never quotes the file.
-var ErrEncoding = errors.New("the file is not UTF-8 text, or was cut off: save it as UTF-8")
+// ErrEncoding means that the input is neither UTF-8 nor UTF-16 with a byte order mark.
+var ErrEncoding = errors.New("not UTF-8 text")
 
 var (
-	utf8BOM    = []byte("\xef\xbb\xbf")
-	utf16LEBOM = []byte("\xff\xfe")
-	utf16BEBOM = []byte("\xfe\xff")
+	errZeroBytes = fmt.Errorf("it is %w: it has zero bytes, like a binary file or UTF-16 without a byte order mark; "+
+		"save it as UTF-8", ErrEncoding)
+	errCutOff = fmt.Errorf("it is %w, and was cut off within a character; save it as UTF-8", ErrEncoding)
 )
 
-// Decode returns the text as UTF-8 without a byte order mark. The result may share memory with b.
-func Decode(b []byte) ([]byte, error) {
-	b = bytes.TrimPrefix(b, utf8BOM)
-	switch {
-	case bytes.HasPrefix(b, utf16LEBOM):
-		return fromUTF16(b[2:], binary.LittleEndian)
-	case bytes.HasPrefix(b, utf16BEBOM):
-		return fromUTF16(b[2:], binary.BigEndian)
-	case bytes.IndexByte(b, 0) >= 0: // UTF-16 without a mark, or not text
-		return nil, ErrEncoding
-	}
-	return b, nil
-}
+// decoder reads UTF-8, and UTF-16 with a byte order mark. Other bytes pass unchanged, so that a comment in Latin-1
+// does no harm.
+func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
 
-// Read reads and decodes a file written by a person. It rejects files larger than 16 MiB.
-func Read(file string) ([]byte, error) {
-	text, err := textlimit.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	if text, err = Decode(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+// Decode returns the text as UTF-8 without a byte order mark. It may have invalid bytes: check each value with
+// CheckUTF8. Even with an error it returns what it decoded, for callers that search any file for secrets.
+func Decode(content []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(decoder(), content)
+	switch {
+	case err != nil:
+		return text, err
+	case bytes.IndexByte(text, 0) >= 0:
+		return text, errZeroBytes
+	case bytes.HasSuffix(text, []byte(replacement)) && !bytes.HasSuffix(content, []byte(replacement)):
+		return text, errCutOff
 	}
 	return text, nil
 }
 
-func fromUTF16(b []byte, order binary.ByteOrder) ([]byte, error) {
-	if len(b)%2 != 0 {
-		return nil, ErrEncoding
-	}
-	units := make([]uint16, len(b)/2)
-	for i := range units {
-		units[i] = order.Uint16(b[2*i:])
-	}
-	return []byte(string(utf16.Decode(units))), nil
+// HasByteOrderMark reports whether content begins with a mark. That makes a script fail, since the kernel does not
+// decode it.
+func HasByteOrderMark(content []byte) bool {
+	text, _ := Decode(content) // without a mark, any bytes pass unchanged
+	return !bytes.Equal(text, content)
 }
+
+// Read reads and decodes a file. It rejects files larger than textlimit.MaxSize.
+func Read(file string) ([]byte, error) {
+	content, err := textlimit.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return decodeNamed(content, file)
+}
+
+// ReadAll is like Read for an open file or stdin. name appears in errors.
+func ReadAll(r io.Reader, name string) ([]byte, error) {
+	content, err := textlimit.ReadAll(r, name)
+	if err != nil {
+		return nil, err
+	}
+	return decodeNamed(content, name)
+}
+
+func decodeNamed(content []byte, name string) ([]byte, error) {
+	text, err := Decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
+}
+
+// NewReader decodes a stream that need not end, such as a pipe. It waits for the first three bytes, so it is not for
+// answers at a terminal.
+func NewReader(r io.Reader) io.Reader { return transform.NewReader(r, decoder()) }

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/textlimit"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // decodedFiles hands a user's files to the AWS library, which takes only paths, and overlooks a section that follows a
@@ -30,7 +30,10 @@ func (d *decodedFiles) paths(files []string) (paths []string, err error) {
 
 func (d *decodedFiles) path(file string) (string, error) {
 	content, _ := textlimit.ReadFile(file) // the library decides what an unreadable file means
-	text := usertext.Decode(content)
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
+	}
 	if bytes.Equal(text, content) {
 		return file, nil
 	}
@@ -63,6 +66,6 @@ type identityTokenFile string
 
 // GetIdentityToken implements stscreds.IdentityTokenRetriever.
 func (f identityTokenFile) GetIdentityToken() ([]byte, error) {
-	token, err := readNamedFile("AWS_WEB_IDENTITY_TOKEN_FILE", string(f))
+	token, err := readNamedFile("AWS_WEB_IDENTITY_TOKEN_FILE", string(f), textfile.ReadTidy)
 	return bytes.TrimSpace(token), err
 }

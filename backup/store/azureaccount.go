@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,6 +17,9 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+
+	"roundtable/internal/lib/textlimit"
+	"roundtable/textfile"
 )
 
 // azureAccount is an account's address.
@@ -165,7 +169,7 @@ func azurePrincipal(env *environment, client string, o policy.ClientOptions) (az
 		return azidentity.NewClientSecretCredential(tenant, client, secret, &azidentity.ClientSecretCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: private})
 	}
 	if path := env.fromList("AZURE_CLIENT_CERTIFICATE_PATH"); path != "" {
-		data, err := readNamedFile("AZURE_CLIENT_CERTIFICATE_PATH", path)
+		data, err := readNamedFile("AZURE_CLIENT_CERTIFICATE_PATH", path, readCertificate)
 		if err != nil {
 			return nil, err
 		}
@@ -187,4 +191,16 @@ func azurePrincipal(env *environment, client string, o policy.ClientOptions) (az
 		})
 	}
 	return azidentity.NewManagedIdentityCredential(&azidentity.ManagedIdentityCredentialOptions{ClientOptions: o, ID: azidentity.ClientID(client)})
+}
+
+// readCertificate reads a file in either of the formats that Azure's library takes: PEM, which is text, or PKCS #12.
+func readCertificate(file string) ([]byte, error) {
+	content, err := textlimit.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if text, _ := textfile.Decode(content); !bytes.Contains(text, []byte("BEGIN ")) {
+		return content, nil
+	}
+	return textfile.DecodeTidy(content)
 }

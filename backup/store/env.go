@@ -15,7 +15,6 @@ import (
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/usertext"
 	"roundtable/textfile"
 )
 
@@ -135,9 +134,9 @@ func (e *environment) unused() (names []string) {
 
 // readNamedFile reads the file that a variable names. If no such file exists, the error omits the value, which may be
 // the secret itself.
-func readNamedFile(variable, path string) ([]byte, error) {
+func readNamedFile(variable, path string, read func(string) ([]byte, error)) ([]byte, error) {
 	if err := redact.CheckPath(path); err != nil {
 		return nil, fmt.Errorf("%s must be the path of a file: %w", variable, err)
 	}
-	return usertext.Read(path)
+	return read(path)
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/oauth2/google"
 
 	"roundtable/internal/lib/netfault"
+	"roundtable/textfile"
 )
 
 // googleScope permits a token to read, write and delete objects.
@@ -43,7 +44,7 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 	if path == "" {
 		return google.FindDefaultCredentials(ctx, googleScope)
 	}
-	data, err := readNamedFile(googleKeyFile, path)
+	data, err := readNamedFile(googleKeyFile, path, textfile.ReadTidy)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/internal/lib/netfault"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // errStalled aborts a transfer that makes no progress.
@@ -49,7 +49,7 @@ func newTransport(o Options, caFile string) (*transport, error) {
 	netfault.UseProxy(base)
 	base.Protocols.SetHTTP1(true) // with HTTP/2, all transfers would share one connection and its TCP window
 	if caFile != "" {
-		pem, err := usertext.Read(caFile)
+		pem, err := textfile.ReadTidy(caFile)
 		if err != nil {
 			return nil, err
 		}

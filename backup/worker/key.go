@@ -10,7 +10,7 @@ import (
 	"filippo.io/age"
 
 	"roundtable/internal/lib/agekey"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 // NewKey generates an age identity file with one post-quantum identity, and returns it with its recipient.
@@ -34,8 +34,12 @@ func keyFailure(err error) *Failure {
 // keys parses the identity file, and returns the identities to decrypt with and the recipients to encrypt for.
 func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err error) {
 	if r.Key != "" {
-		if all, err = age.ParseIdentities(bytes.NewReader(usertext.Tidy([]byte(r.Key)))); err != nil {
-			return nil, nil, errKey
+		text, err := textfile.DecodeTidy([]byte(r.Key))
+		if err != nil {
+			return nil, nil, fmt.Errorf("%w: %w", errKey, err)
+		}
+		if all, err = age.ParseIdentities(bytes.NewReader(text)); err != nil {
+			return nil, nil, textfile.Explain(errKey, string(text))
 		}
 	}
 	for _, id := range all {

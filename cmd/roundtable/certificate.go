@@ -24,9 +24,9 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/security"
+	"roundtable/textfile"
 )
 
 // certificateView is the machine-readable output of `roundtable certificate show`.
@@ -204,13 +204,13 @@ func reissueUntrusted(f security.Files, member string, hosts []string, now time.
 	}
 	untrusted := exit.New(exit.Failed, "this member's certificate is from a CA that "+f.CA+" no longer has",
 		"install the current CA's key here with roundtable home put ca.key tls/, and repeat the command without --server")
-	caKey, err := usertext.Read(f.CAKey)
+	caKey, err := textfile.ReadTidy(f.CAKey)
 	if f.CAKey == "" || errors.Is(err, os.ErrNotExist) {
 		return untrusted
 	} else if err != nil {
 		return err
 	}
-	bundle, err := usertext.Read(f.CA)
+	bundle, err := textfile.ReadTidy(f.CA)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,17 +40,16 @@ each file by its path or URL, or else by its name.`,
 			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
 	}, func(_ *cobra.Command, snapshots []string, con *console) error {
 		if len(snapshots) == 1 && snapshots[0] == "-" {
+			list, err := textfile.ReadAll(con.stdin, "stdin")
+			if err != nil {
+				return exit.From(exit.Failed, fmt.Errorf("cannot read the list of snapshots: %w", err))
+			}
 			snapshots = nil
-			lines := bufio.NewScanner(con.stdin)
-			for lines.Scan() {
-				line := listComment.ReplaceAllString(strings.TrimPrefix(lines.Text(), "\ufeff"), "")
-				line = strings.TrimSpace(line)
+			for line := range strings.Lines(textfile.UnixLines(string(list))) {
+				line = strings.TrimSpace(listComment.ReplaceAllString(line, ""))
 				if line != "" {
 					snapshots = append(snapshots, line)
 				}
-			}
-			if err := lines.Err(); err != nil {
-				return exit.From(exit.Failed, fmt.Errorf("cannot read the list of snapshots: %w", err))
 			}
 		}
 		if others := slices.DeleteFunc(slices.Clone(snapshots), backfill.IsSnapshot); len(others) > 0 {

@@ -11,8 +11,8 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/lib/textlimit"
-	"roundtable/internal/lib/usertext"
 	"roundtable/logkey"
+	"roundtable/textfile"
 )
 
 // To reset a testnet, an operator deletes the node's data and replaces its genesis. The node must not then fall back to
@@ -30,10 +30,11 @@ type genesisSum struct {
 	content string // the same whatever the file's encoding, line endings and white space
 }
 
-func sumOfGenesis(text []byte) genesisSum {
-	sum := genesisSum{file: fmt.Sprintf("%x", sha256.Sum256(text))}
+func sumOfGenesis(file []byte) genesisSum {
+	sum := genesisSum{file: fmt.Sprintf("%x", sha256.Sum256(file))}
+	text, err := textfile.Decode(file)
 	var content bytes.Buffer
-	if json.Compact(&content, usertext.Decode(text)) == nil {
+	if err == nil && json.Compact(&content, text) == nil {
 		sum.content = fmt.Sprintf("%x", sha256.Sum256(content.Bytes()))
 	}
 	return sum

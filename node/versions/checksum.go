@@ -2,12 +2,11 @@ package versions
 
 import (
 	"bufio"
-	"bytes"
 	"path"
 	"regexp"
 	"strings"
 
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 var (
@@ -34,9 +33,9 @@ func findSum(text, name string) string {
 	var found []string
 	lines := 0
 	bareSum := ""
-	scan := bufio.NewScanner(bytes.NewReader(usertext.Decode([]byte(text))))
+	scan := bufio.NewScanner(textfile.NewReader(strings.NewReader(text)))
 	for scan.Scan() {
-		line := strings.TrimSpace(scan.Text())
+		line := textfile.CleanValue(scan.Text())
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}

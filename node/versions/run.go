@@ -1,7 +1,7 @@
 package versions
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,11 +11,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/textfile"
 )
 
@@ -75,23 +74,8 @@ const (
 // parseRun parses a run.toml without reading other files. name is for messages.
 func parseRun(name string, text []byte) (runFile, error) {
 	var r runFile
-	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
-	err := textlimit.CheckTOML(text)
-	if err == nil {
-		err = d.Decode(&r)
-	}
-	if err != nil {
-		var unknown *toml.StrictMissingError
-		var at *toml.DecodeError
-		switch {
-		case errors.As(err, &unknown) && len(unknown.Errors) > 0:
-			row, col := unknown.Errors[0].Position()
-			return r, problem(ErrRunFile, runKeys, "%s:%d:%d: %s: unknown key", name, row, col, strings.Join(unknown.Errors[0].Key(), "."))
-		case errors.As(err, &at):
-			row, col := at.Position()
-			return r, problem(ErrRunFile, "the file must be TOML; "+runKeys, "%s:%d:%d: %s", name, row, col, strings.TrimPrefix(at.Error(), "toml: "))
-		}
-		return r, problem(ErrRunFile, "the file must be TOML; "+runKeys, "%s: %s", name, strings.TrimPrefix(err.Error(), "toml: "))
+	if e, failed := errors.AsType[*tomlfile.Error](tomlfile.Unmarshal(text, &r)); failed {
+		return r, problem(ErrRunFile, cmp.Or(e.Advice, "the file must be TOML; "+runKeys), "%s: %s", e.In(name), e.Cause)
 	}
 	bad := func(key, hint, format string, args ...any) (runFile, error) {
 		return r, problem(ErrRunFile, hint, "%s: %s: %s", name, key, fmt.Sprintf(format, args...))

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/textlimit"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 const (
@@ -52,8 +52,8 @@ func decoded(value string) (text []byte, differs bool) {
 	if err != nil {
 		return nil, false
 	}
-	text = usertext.Decode(content)
-	return text, !bytes.Equal(text, content)
+	text, err = textfile.Decode(content)
+	return text, err == nil && !bytes.Equal(text, content)
 }
 
 func quoteIfNeeded(path string) string {

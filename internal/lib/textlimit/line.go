@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"strings"
 )
 
 // MaxLine is the byte limit for a line on stdin: a prompt's answer, or the string for joining a cluster.
@@ -18,9 +17,6 @@ func ReadLine(r io.Reader) (string, error) {
 	line, err := bufio.NewReader(io.LimitReader(r, MaxLine+1)).ReadString('\n')
 	if len(line) > MaxLine {
 		return "", ErrLongLine
-	}
-	if strings.HasPrefix(line, "\xff\xfe") && err == nil {
-		line += "\x00" // the second byte of a newline in UTF-16, as PowerShell writes it
 	}
 	return line, err
 }

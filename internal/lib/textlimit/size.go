@@ -1,5 +1,5 @@
-// Package textlimit refuses text files that would exhaust memory: by their size before they are read, and by their
-// nesting before they are decoded. docs/reference/limits.md lists the limits.
+// Package textlimit refuses text files that would exhaust memory, by their size before they are read.
+// docs/reference/limits.md lists the limits.
 package textlimit
 
 import (

@@ -6,7 +6,7 @@ import (
 	"syscall"
 
 	"roundtable/internal/lib/textlimit"
-	"roundtable/internal/lib/usertext"
+	"roundtable/textfile"
 )
 
 const maxSecretFile = 64 << 10 // bytes read from a file of keys or credentials
@@ -25,6 +25,6 @@ func readDecoded(file string, limit int64) (string, error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(f, limit))
-	return string(usertext.Decode(text)), err
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(f), limit))
+	return string(text), err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/hint"
+	"roundtable/textfile"
 )
 
 const (
@@ -77,7 +78,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 func nextBundle(block uint32) uint32 { return (min(block, maxBlock)/bundleSize + 1) * bundleSize }
 
 func linesOf(plan []byte) []string {
-	return slices.DeleteFunc(strings.Split(strings.TrimPrefix(string(plan), "\ufeff"), "\n"),
+	return slices.DeleteFunc(strings.Split(textfile.UnixLines(string(plan)), "\n"),
 		func(line string) bool { return strings.TrimSpace(line) == "" })
 }
 

@@ -35,7 +35,7 @@ func TestRangesMeetWithoutAHole(t *testing.T) {
 }
 
 func TestSelect(t *testing.T) {
-	plan := []byte("\ufeff" + `{"first":2,"last":199,"genesis":"g"}` + "\r\n\n" + `{"first":200,"last":299,"snapshot":"s"}
+	plan := []byte(`{"first":2,"last":199,"genesis":"g"}` + "\r\n\n" + `{"first":200,"last":299,"snapshot":"s"}
 		{"first":301,"last":399,"snapshot":"s"}
 		{"first":300,"last":400,"snapshot":"s"}
 		{"first":300,"last":399}

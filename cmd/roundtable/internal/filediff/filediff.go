@@ -11,7 +11,7 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/difference"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )
@@ -37,7 +37,7 @@ func settingsIn(name string, content []byte) []difference.Setting {
 		return nodeargs.Comparable(lines)
 	case ".toml":
 		var table map[string]any
-		if textlimit.UnmarshalTOML(text, &table) != nil {
+		if tomlfile.Unmarshal(text, &table) != nil {
 			return nil
 		}
 		return tomlSettings("", table)

@@ -17,8 +17,8 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
-	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
+	"roundtable/node/gate"
 	"roundtable/node/k1"
 	"roundtable/security"
 )
@@ -184,11 +184,11 @@ func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
 		return nil
 	}
 	genesis, err := readOrCreate(filepath.Join(founder.home, "genesis.json"), func() ([]byte, error) {
-		private, err := k1.ParsePrivate(strings.TrimSpace(string(usertext.Decode(key))))
+		keys, err := gate.ParseKeys(key)
 		if err != nil {
-			return nil, errors.New("the demo chain's key is damaged")
+			return nil, fmt.Errorf("the demo chain's key is damaged: %w", err)
 		}
-		return drill.Genesis(private.Public().String(), now)
+		return drill.Genesis(keys[0].Public().String(), now)
 	})
 	if err != nil {
 		return err

@@ -23,6 +23,7 @@ import (
 	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
 	"roundtable/security"
+	"roundtable/textfile"
 )
 
 // joinLimits is each member's time. An invitation is used once, so a member that has the request is waited for.
@@ -188,11 +189,13 @@ func ReadJoinString(host Host, given string) (string, error) {
 	if given != "-" {
 		return given, nil
 	}
+	in := textfile.NewReader(host.Stdin)
 	if term.Columns(host.Stdin) > 0 {
+		in = host.Stdin // an empty answer is shorter than a byte order mark, for which the decoder would wait
 		defer term.HideInput(host.Stdin)()
 		fmt.Fprint(host.Stderr, JoinQuestion+": ")
 	}
-	line, err := textlimit.ReadLine(host.Stdin)
+	line, err := textlimit.ReadLine(in)
 	if err != nil && line == "" {
 		return "", exit.Usagef("example: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
 	}

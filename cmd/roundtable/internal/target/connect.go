@@ -20,7 +20,6 @@ import (
 	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/userpath"
-	"roundtable/internal/lib/usertext"
 	"roundtable/manager"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -70,7 +69,7 @@ func TLSConfig(ca string) (*tls.Config, error) {
 	if ca == "" {
 		return cfg, nil
 	}
-	text, err := usertext.Read(ca)
+	text, err := textfile.ReadTidy(ca)
 	if err != nil {
 		return nil, exit.Usagef(CAHint, "%v", err)
 	}

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
@@ -19,7 +17,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/internal/lib/userpath"
 	"roundtable/textfile"
 )
@@ -61,22 +59,14 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 		return nil, exit.New(exit.Failed, all.file+": others may read or change it, and it may hold a token",
 			"chmod 600 "+hint.Quote(all.file)+"; if others could read a token there, revoke it: roundtable token revoke")
 	}
-	text, err := textlimit.ReadAll(f, all.file)
+	text, err := textfile.ReadAll(f, all.file)
 	if err != nil {
 		return nil, err
 	}
-	text, err = textfile.Decode(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", all.file, err)
-	}
-	if err := textlimit.CheckTOML(text); err != nil {
-		return nil, exit.New(exit.Failed, all.file+": "+err.Error(), "create it again: roundtable context add")
-	}
-	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
-	if err := d.Decode(all); err != nil {
-		return nil, exit.New(exit.Failed, all.file+": "+describeSyntaxError(err),
+	if e, failed := errors.AsType[*tomlfile.Error](tomlfile.Unmarshal(text, all)); failed {
+		return nil, exit.New(exit.Failed, all.file+": "+e.Error(), cmp.Or(e.Advice,
 			"valid keys are current, and under contexts.NAME: servers, home, ca, token, token_file; "+
-				"or create it again: roundtable context add")
+				"or create it again: roundtable context add"))
 	}
 	if all.Contexts == nil {
 		all.Contexts = map[string]Profile{}
@@ -90,19 +80,6 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 		all.Contexts[name] = p
 	}
 	return all, nil
-}
-
-// describeSyntaxError locates a syntax error without quoting the file, which may contain a token.
-func describeSyntaxError(err error) string {
-	var unknown *toml.StrictMissingError
-	if errors.As(err, &unknown) && len(unknown.Errors) > 0 {
-		return "unknown key " + strings.Join(unknown.Errors[0].Key(), ".")
-	}
-	if at, ok := errors.AsType[*toml.DecodeError](err); ok {
-		row, _ := at.Position()
-		return "line " + strconv.Itoa(row) + " is invalid"
-	}
-	return "invalid TOML"
 }
 
 // Get returns a context by name. "" selects the current one, or an empty profile if there is none.

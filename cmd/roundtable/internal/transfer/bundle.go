@@ -17,7 +17,6 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/usertext"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -124,7 +123,10 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = usertext.Tidy(text) // PowerShell redirects as UTF-16
+	text, err = textfile.DecodeTidy(text)
+	if err != nil {
+		return nil, hint.With(fmt.Errorf("the input is not an export: %w", err), retryHint)
+	}
 	block, _ := pem.Decode(text)
 	switch {
 	case len(text) == 0:

@@ -17,7 +17,6 @@ import (
 	"roundtable/internal/feature/tlskey"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
-	"roundtable/internal/lib/usertext"
 	"roundtable/node/k1"
 	"roundtable/textfile"
 )
@@ -136,7 +135,7 @@ func readHostKeys(c *config.Config) hostKeys {
 
 // find describes the host key that content contains, or returns "".
 func (k hostKeys) find(content []byte) string {
-	content = usertext.Decode(content)
+	content, _ = textfile.Decode(content) // a file that is not text can contain a key too
 	signs := func(key k1.PublicKey) bool { return slices.Contains(k.signing, key) }
 	switch {
 	case blsKeyPattern.Match(content):

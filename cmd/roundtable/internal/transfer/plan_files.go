@@ -16,7 +16,6 @@ import (
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/userpath"
-	"roundtable/internal/lib/usertext"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )
@@ -73,7 +72,7 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) ([
 	}
 	p.note("the backups in %s may need this host's key, so the key file has both keys. Copy the settings from this host "+
 		"to all others, and keep a safe copy of that file", repository)
-	return usertext.Append(text, []byte(strings.Join(lost, "\n")+"\n")), nil
+	return textfile.Append(text, []byte(strings.Join(lost, "\n")+"\n")), nil
 }
 
 // addFixedFile adds a file that cannot be relocated: it is in the jobs folder, or another file references its absolute

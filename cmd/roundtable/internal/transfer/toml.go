@@ -7,7 +7,8 @@ import (
 
 	"github.com/pelletier/go-toml/v2/unstable"
 
-	"roundtable/internal/lib/usertext"
+	"roundtable/internal/lib/tomlfile"
+	"roundtable/textfile"
 )
 
 // statement is a table's header or an assignment, with its position in the text.
@@ -20,7 +21,7 @@ type statement struct {
 // statements parses TOML up to the first syntax error.
 func statements(text []byte) (list []statement) {
 	var parser unstable.Parser
-	parser.Reset(text)
+	parser.Reset(tomlfile.Parsable(text))
 	table := ""
 	for parser.NextExpression() {
 		node := parser.Expression()
@@ -63,12 +64,12 @@ func setKey(text []byte, key string, value []byte) []byte {
 	if value == nil {
 		return text
 	}
-	newline := usertext.Newline(text)
-	text = usertext.Append(text, nil) // end the last line
+	newline := textfile.Newline(text)
+	text = textfile.Append(text, nil) // end the last line
 	at := len(text)
 	name := newline + "[" + section + "]" + newline + key[dot+1:]
 	if last != nil {
-		at = last.end + bytes.IndexByte(text[last.end:], '\n') + 1
+		at = last.end + bytes.IndexByte(tomlfile.Parsable(text)[last.end:], '\n') + 1
 		name = strings.TrimPrefix(key, last.table+".")
 	}
 	return slices.Concat(text[:at], []byte(name+" = "), value, []byte(newline), text[at:])

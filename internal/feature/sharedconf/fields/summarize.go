@@ -86,7 +86,7 @@ func (f Field) canonical() (string, error) {
 func ReadSecret(path string) (string, error) {
 	text, err := readStart(path)
 	if err == nil {
-		text, err = textfile.Decode(text)
+		text, err = textfile.DecodeTidy(text)
 	}
 	var lines []string
 	for line := range strings.Lines(string(text)) {

@@ -12,10 +12,10 @@ import (
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/usertext"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/textfile"
 )
 
 // Guard lists the paths to protect from commands. They are absolute, and need not exist.
@@ -184,11 +184,12 @@ func keyFiles(jobs string, requested []string) (found []string) {
 // configuration with an embedded key does not count. On error it returns false: a command runs as the manager's user,
 // and could not read the file either.
 func isKeyFile(path string) bool {
-	text := string(usertext.Decode([]byte(readStart(path))))
-	if _, err := gate.ParseKeys([]byte(text)); err == nil {
+	content := []byte(readStart(path))
+	if _, err := gate.ParseKeys(content); err == nil {
 		return true
 	}
-	for line := range strings.Lines(text) {
+	text, _ := textfile.Decode(content) // a file that is not text can contain a key too
+	for line := range strings.Lines(string(textfile.Tidy(text))) {
 		line = strings.TrimSpace(line)
 		if line != redact.Hidden && node.Mask(line) == redact.Hidden {
 			return true

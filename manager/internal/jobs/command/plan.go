@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/usertext"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/textfile"
 )
 
 const (
@@ -134,7 +133,7 @@ func (p plan) checkStart(path string) error {
 	line, isScript := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)
 	switch {
-	case !isScript && bytes.HasPrefix(usertext.Decode([]byte(text)), []byte("#!")):
+	case textfile.HasByteOrderMark([]byte(text)):
 		return fmt.Errorf("cannot run %s: it begins with a byte order mark; save it as UTF-8 without one", p.Program)
 	case !isScript && text != "" && !strings.ContainsRune(text, 0):
 		return fmt.Errorf("cannot run %s: a script needs a first line such as #!/bin/sh", p.Program)

@@ -7,6 +7,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/antelope/authority"
 	"roundtable/internal/antelope/chainname"
+	"roundtable/internal/lib/tomlfile"
 )
 
 // readActions reads a transaction's actions. The job's command, if any, supplies their missing data.
@@ -83,7 +84,7 @@ func readSigners(t table) (signers []fsm.Signer) {
 		}
 		file := files[min(i, len(files)-1)]
 		t.refusePrivateKey("key_file", file)
-		if !strings.ContainsAny(file, "./") && longWord.MatchString(file) {
+		if !strings.ContainsAny(file, "./") && tomlfile.ResemblesKey(file) {
 			t.fail("key_file", `name the file that holds the key, such as "claim.key"`, "looks like a key, not a file name")
 		}
 		signers = append(signers, fsm.Signer{Actor: actor, Permission: permission, KeyFile: file})

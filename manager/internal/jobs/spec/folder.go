@@ -18,6 +18,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/tomlfile"
 )
 
 // maxFiles limits the work of one folder scan.
@@ -49,7 +50,7 @@ type listing struct {
 
 // readFolder reads all job files. A folder that does not exist has none.
 func readFolder(dir string) listing {
-	name := printable(filepath.Base(dir)) + "/"
+	name := tomlfile.Printable(filepath.Base(dir)) + "/"
 	unreadable := func(cause string) listing {
 		return listing{unreadable: true, err: &Error{File: name, Cause: "the folder cannot be read: " + cause,
 			Hint: "jobs.dir must be a folder that the manager's user can read"}}
@@ -102,7 +103,7 @@ func isJobFile(name string) bool {
 }
 
 func readFile(path string) fileContent {
-	name := printable(filepath.Base(path))
+	name := tomlfile.Printable(filepath.Base(path))
 	refuse := func(cause, hint string) fileContent {
 		return fileContent{err: &Error{File: name, Cause: cause, Hint: hint}}
 	}
@@ -143,7 +144,7 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 		fix = "chown it to root or the manager's user"
 	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
 		cause = fmt.Sprintf("other users can write to it (mode %04o)", info.Mode().Perm())
-		fix = "chmod go-w " + hint.Quote(printable(path))
+		fix = "chmod go-w " + hint.Quote(tomlfile.Printable(path))
 	default:
 		return nil
 	}

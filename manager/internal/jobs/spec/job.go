@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/tomlfile"
 )
 
 const (
@@ -122,7 +123,7 @@ func readAttempts(root table, s *fsm.JobSpec) {
 }
 
 // shorten truncates an invalid value for a message. It redacts first, because a truncated key would not be recognized.
-func shorten(text string) string { return fmt.Sprintf("%.40s", printable(text)) }
+func shorten(text string) string { return fmt.Sprintf("%.40s", tomlfile.Printable(text)) }
 
 func readCommand(t table) *Command {
 	t.require("run", `["/usr/local/bin/report", "--daily"]`)

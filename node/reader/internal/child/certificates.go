@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/lib/usertext"
 	"roundtable/logkey"
 	"roundtable/security"
+	"roundtable/textfile"
 )
 
 const (
@@ -82,11 +82,11 @@ func (c *certificates) loadPublic() error {
 }
 
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := usertext.Read(certFile)
+	cert, err := textfile.ReadTidy(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := usertext.Read(keyFile)
+	key, err := textfile.ReadTidy(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

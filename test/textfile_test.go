@@ -32,7 +32,7 @@ var readsRaw = map[string]string{
 
 // notForUsers are the folders whose programs read no file of a user, or only through package config.
 var notForUsers = []string{"test", "drill", "docs", "cmd/simnodeos", "manager/nodebackup", "textfile",
-	"internal/lib/textlimit", "internal/lib/usertext"}
+	"internal/lib/textlimit"}
 
 func TestFilesOfUsersAreDecoded(t *testing.T) {
 	for _, s := range sources(t) {
@@ -42,12 +42,11 @@ func TestFilesOfUsersAreDecoded(t *testing.T) {
 		}
 		text := files.Read(t, filepath.Join("..", s.file))
 		if strings.Contains(text, "tls.LoadX509KeyPair(") {
-			t.Errorf("%s: got tls.LoadX509KeyPair, want usertext.Read and tls.X509KeyPair", s.file)
+			t.Errorf("%s: got tls.LoadX509KeyPair, want textfile.ReadTidy and tls.X509KeyPair", s.file)
 		}
-		decodes := slices.Contains(s.imports, module+"/textfile") ||
-			slices.Contains(s.imports, module+"/internal/lib/usertext")
+		decodes := slices.Contains(s.imports, module+"/textfile")
 		if call := strictParser.FindString(text); call != "" && !decodes {
-			t.Errorf("%s: got %s...) on raw bytes, want package usertext or textfile, or a reason in readsRaw", s.file, call)
+			t.Errorf("%s: got %s...) on raw bytes, want package textfile, or a reason in readsRaw", s.file, call)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package usertext
+package textfile
 
 import (
 	"strings"
@@ -10,9 +10,9 @@ import (
 func TestTidyUndoesWhatSavingDid(t *testing.T) {
 	const want = "# a comment\n\nthe key\n"
 	for form, saved := range files.AsSaved(want) {
-		got := string(Tidy([]byte(saved)))
-		if strings.TrimRight(got, "\n")+"\n" != want {
-			t.Errorf("%s: got %q, want %q", form, got, want)
+		got, err := DecodeTidy([]byte(saved))
+		if err != nil || strings.TrimRight(string(got), "\n")+"\n" != want {
+			t.Errorf("%s: got %q and %v, want %q", form, got, err, want)
 		}
 	}
 }
@@ -25,7 +25,8 @@ func TestTidy(t *testing.T) {
 		"joined without newline":  {"-----END X----------BEGIN X-----\n", two},
 		"joined with second mark": {"\ufeff-----END X-----\r\n\ufeff-----BEGIN X-----\r\n", two},
 		"commented out":           {"# -----BEGIN X-----\n", "# -----BEGIN X-----\n"},
-		"not text":                {"0\x82\x00 \r\n ", "0\x82\x00 \r\n "},
+		"CR alone":                {"a\rb\r", "a\nb\n"},
+		"invisible characters":    {"\u200ea\u00adb\u200b\n", "ab\n"},
 	} {
 		if got := string(Tidy([]byte(c.content))); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
