@@ -146,7 +146,7 @@ const forever = 1000 * time.Hour
 
 func (s *session) run(ctx context.Context, program string, args ...string) (string, error) {
 	line := strings.TrimPrefix(program+" "+strings.Join(args, " "), "/bin/sh -c ")
-	inFolder := strings.HasPrefix(line, "cd '"+s.dir+"' ")
+	inFolder := strings.HasPrefix(strings.ReplaceAll(line, "'", ""), "cd "+s.dir+" ")
 	if _, rest, found := strings.Cut(line, "; "); found {
 		line = rest
 	}
