@@ -99,7 +99,7 @@ func TestDataBesideALinkedHomeStaysInUse(t *testing.T) {
 	wantWarnings(t, c, "node.data_dir")
 }
 
-func TestWarnings(t *testing.T) {
+func TestPathsThatCannotWorkAreIneffective(t *testing.T) {
 	top := fsutil.Resolve(t.TempDir())
 	disk := files.Mkdir(t, top, "disk")
 	home := symlink(t, disk, top+"/home")
@@ -113,6 +113,6 @@ func TestWarnings(t *testing.T) {
 		"backup.repositories.a.url = 'file://" + disk + "/node/data/b'":           {"backup.repositories.a.url"},
 		"manager.reader = true\nreader.store = 'file://" + disk + "/node/data/b'": {"reader.store"},
 	} {
-		wantWarnings(t, filled(t, home, text), want...)
+		wantIneffective(t, filled(t, home, text), want...)
 	}
 }

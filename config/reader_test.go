@@ -33,14 +33,14 @@ func TestAReaderNeedsOneLine(t *testing.T) {
 	}
 }
 
-func TestAParameterThatTheReadersStoreRefusesIsAWarning(t *testing.T) {
+func TestAParameterThatTheReadersStoreRefusesIsIneffective(t *testing.T) {
 	dir := home(t, goodReader+"[reader]\nstore = \"s3://kept?region=x&role=backups\"\n")
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatalf("got %v, want the manager to start", err)
 	}
-	if err := c.Warnings(); err == nil || !strings.Contains(err.Error(), "role must be an ARN") {
-		t.Errorf("got %v, want a warning about the role", err)
+	if err := c.Ineffective(); err == nil || !strings.Contains(err.Error(), "role must be an ARN") {
+		t.Errorf("got %v, want a problem with the role", err)
 	}
 }
 
