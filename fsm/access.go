@@ -51,8 +51,8 @@ type RemoveToken struct {
 	ID string `json:"id"`
 }
 
-// PutInvite invites a new member. Any ban remains until the invite is used. When the limit on invites is reached, the
-// oldest are removed, unused ones first, because used ones record admission times (see Admitted).
+// PutInvite invites a new member. Any ban remains until the invite is used. It is refused if the limit on open invites
+// is reached; before version 13, it removed the oldest unused one instead.
 type PutInvite struct {
 	Invite Invite `json:"invite"`
 }
@@ -149,12 +149,9 @@ func (c PutInvite) apply(s *State, e Entry) error {
 			return ErrInviteBad.with("the limit of %d invited members is reached: remove the dead ones", len(used))
 		}
 	}
-	s.Invites = putBounded(s.Invites, n.ID, n, maxInvites, func(n Invite) int64 {
-		if n.Used != 0 {
-			return 1 << 62
-		}
-		return n.Created
-	})
+	if err := s.storeInvite(n); err != nil {
+		return err
+	}
 	s.addHistory(e, "member.invited", n.Member, "invite %s", n.ID)
 	return nil
 }

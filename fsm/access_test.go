@@ -167,14 +167,14 @@ func oneVote(t testing.TB) *State {
 }
 
 func TestOldestInvitesAndBansMakeRoom(t *testing.T) {
-	s := withoutLease(t)
+	s := heldAt(keptInvitesSince-1, withoutLease(t))
 	for i := range maxInvites + 3 {
 		s = must(t, s, PutInvite{inviteOf(fmt.Sprintf("i%03d", i), "x")})
 	}
 	if ids := slices.Sorted(maps.Keys(s.Invites)); len(ids) != maxInvites || ids[0] != "i003" {
 		t.Errorf("%d invites, from %s", len(ids), ids[0])
 	}
-	used := must(t, withInvite(t), UseInvite{"i1", hash1, "x"})
+	used := heldAt(keptInvitesSince-1, admitted(t))
 	for i := range maxInvites + 3 {
 		used = must(t, used, PutInvite{inviteOf(fmt.Sprintf("j%03d", i), "y")})
 	}

@@ -335,7 +335,7 @@ func (m *machine) apply(t failer, e Entry) {
 	m.rolling(t, before, next, e, result)
 	m.backups(t, before, next, e, result)
 	if len(next.History) > maxHistory || len(next.Past) > maxPast || len(next.Operations) > maxOperations+maxRunning || len(next.Requests) > maxRequests ||
-		len(next.Round.Windows) > maxWindows || len(next.Members) > maxMembers || len(next.Tokens) > maxTokens || len(next.Invites) > maxInvites || len(next.Round.Hours) > maxHours || len(next.Handoffs) > maxHandoffs || !ordered(next) {
+		len(next.Round.Windows) > maxWindows || len(next.Members) > maxMembers || len(next.Tokens) > maxTokens || len(next.Invites) > 2*maxInvites || len(next.Round.Hours) > maxHours || len(next.Handoffs) > maxHandoffs || !ordered(next) {
 		t.Fatalf("a bound is broken: %s", now)
 	}
 	m.log = append(m.log, e)
