@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"roundtable/logkey"
@@ -27,15 +28,18 @@ type refusal struct {
 var (
 	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // nodeos' message
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
-	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server accepts"}
+	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than max_body"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
-	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are in progress, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
 	clientGone  = &refusal{http.StatusBadGateway, "gone", "the client disconnected"}
 	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time" + maybeAccepted}
 	nodeFailed  = &refusal{http.StatusBadGateway, "failed", "the node did not answer" + maybeAccepted}
 
 	tooManyConnections = &refusal{http.StatusServiceUnavailable, "connections", "too many connections, try again"}
+
+	busy = &refusal{http.StatusServiceUnavailable, "busy", fmt.Sprintf(
+		"too many large requests are in progress: the limit is %d bodies of %d KiB or more at a time; try again",
+		maxLargeBodies, smallBody>>10)}
 )
 
 const maybeAccepted = "; a transaction may have been accepted anyway"
@@ -48,12 +52,16 @@ var outcomes = []string{
 
 var errBusy = errors.New("too many large requests are in progress")
 
-// bodyRefusal maps a readBody error to a refusal.
-func bodyRefusal(err error) *refusal {
+// bodyRefusal maps a readBody error to a refusal. size is the body's declared size, or -1.
+func bodyRefusal(err error, size int64) *refusal {
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
-		return tooLarge
+		text := fmt.Sprintf("%s, which is %d bytes", tooLarge.text, large.Limit)
+		if size >= 0 {
+			text += fmt.Sprintf(": it has %d", size)
+		}
+		return &refusal{tooLarge.status, tooLarge.outcome, text}
 	case errors.Is(err, errBusy):
 		return busy
 	}

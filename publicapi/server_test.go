@@ -347,7 +347,7 @@ func TestLimits(t *testing.T) {
 	if got := w.node.taken(); len(got) != 1 || !strings.HasSuffix(got[0], " "+strings.Repeat("x", defaultMaxBody)) {
 		t.Error("the largest request did not arrive as it was")
 	}
-	w.expect(http.StatusRequestEntityTooLarge, "larger than", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody+1))
+	w.expect(http.StatusRequestEntityTooLarge, "max_body, which is 2097152 bytes: it has 2097153", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody+1))
 	code := w.raw("GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 2*maxHeader) + "\r\n\r\n")
 	if code != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("a large header: %d", code)
@@ -355,7 +355,7 @@ func TestLimits(t *testing.T) {
 	for range maxLargeBodies {
 		w.largeBodies <- struct{}{}
 	}
-	w.expect(http.StatusServiceUnavailable, "too many large", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", smallBody))
+	w.expect(http.StatusServiceUnavailable, "the limit is 32 bodies of 64 KiB", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", smallBody))
 	w.expect(http.StatusOK, "", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", smallBody-1))
 	if got := w.node.taken(); len(got) != 1 {
 		t.Errorf("the node was asked %d times", len(got))
