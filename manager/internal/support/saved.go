@@ -119,10 +119,27 @@ func appendLines(file string, lines []wire.LogLine) error {
 			return err
 		}
 	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	f, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(text.Bytes())
+	err = endLastLine(f)
+	if err == nil {
+		_, err = f.Write(text.Bytes())
+	}
 	return errors.Join(err, f.Close())
+}
+
+// endLastLine adds a missing final newline. A crash or a full disk can leave half a line, which would spoil the next.
+func endLastLine(f *os.File) error {
+	info, err := f.Stat()
+	if err != nil || info.Size() == 0 {
+		return err
+	}
+	var last [1]byte
+	if _, err := f.ReadAt(last[:], info.Size()-1); err != nil || last[0] == '\n' {
+		return err
+	}
+	_, err = f.WriteString("\n")
+	return err
 }
