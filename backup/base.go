@@ -21,8 +21,9 @@ type base struct {
 	local    bool // it was made on this machine, so its inode numbers are comparable
 	byPath   map[string]*file
 	byInode  map[uint64]*file
-	unusable []bool // by pack: the pack is missing, has the wrong size, or is mostly unused
-	broken   bool   // its tables cannot be read
+	logs     map[string]*file // by file name, since each member may keep its logs in other folders
+	unusable []bool           // by pack: the pack is missing, has the wrong size, or is mostly unused
+	broken   bool             // its tables cannot be read
 }
 
 // maxBasesTried is how many of Source.Bases are examined, and maxBasesUsed how many of those are used.
@@ -33,13 +34,16 @@ const (
 
 func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) *base {
 	b := &base{entryReader: entryReader{r: r, m: m}, local: m.Meta.Member == src.Meta.Member, byPath: map[string]*file{},
-		byInode: map[uint64]*file{}, unusable: make([]bool, len(m.Packs))}
+		byInode: map[uint64]*file{}, logs: map[string]*file{}, unusable: make([]bool, len(m.Packs))}
 	for i := range m.Files {
 		f := &m.Files[i]
 		if f.Dir {
 			continue
 		}
 		b.byPath[f.Path] = f
+		if classOf(f.Path).isLog() {
+			b.logs[path.Base(f.Path)] = f
+		}
 		if f.Inode != 0 && b.local {
 			b.byInode[f.Inode] = f
 		}
@@ -210,26 +214,31 @@ func matches(bases []*base, f *sourceFile) []match {
 		if i := b.byInode[f.Inode]; i != nil && i != of && f.class == archive && !foundByPath {
 			of = i // it was renamed when the log was rotated
 		}
-		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
-			// A base made by another member may have this file under its name from before the rotation.
-			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} {
-				if of == nil {
-					of = b.byPath[path.Join(folder, name)]
-				}
-			}
+		if of == nil && f.class.isLog() {
+			of = b.logNamed(path.Base(f.Path))
 		}
 		if of == nil || of.Shift != f.Shift {
 			continue
 		}
 		sameInode := b.local && of.Inode == f.Inode && f.Inode != 0
-		isLog := f.class == appendOnly || f.class == archive
 		all = append(all, match{
 			base: b, file: of,
-			grown: sameInode && isLog && f.Size >= of.Size && f.MTime >= of.MTime,
+			grown: sameInode && f.class.isLog() && f.Size >= of.Size && f.MTime >= of.MTime,
 			same:  sameInode && f.class != state && !b.m.Ahead && sameMetadata(of, &f.file),
 		})
 	}
 	return all
+}
+
+// logNamed returns the base's log with this file name, or with the name that it had before a rotation, or nil.
+func (b *base) logNamed(name string) *file {
+	if f := b.logs[name]; f != nil {
+		return f
+	}
+	if before, rotated := activeLogName(name); rotated {
+		return b.logs[before]
+	}
+	return nil
 }
 
 // entries returns up to n entries of the base's file, starting at segment i. It returns none if the base is damaged.

@@ -34,6 +34,8 @@ func classOf(p string) class {
 	return plain
 }
 
+func (c class) isLog() bool { return c == appendOnly || c == archive }
+
 func (c class) segmentSize() segmentShift {
 	if c == state {
 		return shiftState

@@ -374,6 +374,42 @@ func TestALinkIsFollowedIfTheNodeItselfIsInAFolderNamedFinalizers(t *testing.T) 
 	}
 }
 
+func TestALinkIsFollowedToAFolderBelowOneNamedFinalizers(t *testing.T) {
+	blocks := filepath.Join(t.TempDir(), "finalizers/bp1/blocks")
+	write(t, filepath.Join(blocks, "blocks.log"), []byte("blocks"))
+	write(t, filepath.Join(blocks, "safety.dat"), []byte("votes"))
+	dir := t.TempDir()
+	if err := os.Symlink(blocks, filepath.Join(dir, "blocks")); err != nil {
+		t.Fatal(err)
+	}
+	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
+	if got := commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")}).Files; got != 1 {
+		t.Errorf("got %d files, want only the block log", got)
+	}
+}
+
+func TestALogIsNotStoredAgainFromAnotherMembersFolder(t *testing.T) {
+	for _, names := range [][2]string{
+		{"blocks/blocks.log", "blocks/blocks-1-1000.log"},
+		{"blocks/blocks.log", "retained/blocks-1-1000.log"},
+		{"blocks/blocks-1-1000.log", "retained/blocks-1-1000.log"},
+		{"retained/blocks-1-1000.log", "blocks/blocks-1-1000.log"},
+	} {
+		r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
+		log := noise(1, 3<<20)
+		first := backup.Source{Dir: t.TempDir(), Meta: meta("a")}
+		write(t, filepath.Join(first.Dir, names[0]), log)
+		commitBackup(t, r, "first", first)
+		second := backup.Source{Dir: t.TempDir(), Meta: meta("b"), Bases: []string{"first"}}
+		write(t, filepath.Join(second.Dir, names[1]), log)
+		write(t, filepath.Join(second.Dir, "blocks/blocks.log"), noise(2, 1000))
+		if stored := commitBackup(t, r, "second", second).Stored; stored > 1<<20 {
+			t.Errorf("%q: 1,000 bytes are new, but %d were stored", names, stored)
+		}
+		equal(t, tree(t, second.Dir), restored(t, r, "second"))
+	}
+}
+
 // TestListedFileBehindDanglingLink: a file that Source.Files names must not be left out because its link leads nowhere.
 func TestListedFileBehindDanglingLink(t *testing.T) {
 	dir := t.TempDir()

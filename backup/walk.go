@@ -103,8 +103,8 @@ func (w *walker) visit(p, diskPath string, d fs.DirEntry) error {
 	if err == nil && info.Mode().Type() == fs.ModeSymlink {
 		var to string
 		if to, err = filepath.EvalSymlinks(diskPath); err == nil {
-			if w.leadsToVoteRecord(to) {
-				w.skip(p, "it links to a finalizer's vote record")
+			if isVoteRecord(filepath.Base(to)) { // the folders above it may have any name
+				w.log.Warn("left out of the backup", "path", p, "reason", "it links to a finalizer's vote record")
 				return nil
 			}
 			info, err = os.Stat(diskPath)
@@ -132,17 +132,6 @@ func (w *walker) visit(p, diskPath string, d fs.DirEntry) error {
 	}
 	w.skip(p, "it is not a regular file")
 	return nil
-}
-
-// leadsToVoteRecord reports whether a symlink's target is a vote record, or inside one. The folders above the source
-// may have any name. On error they count too, so that no vote record is stored.
-func (w *walker) leadsToVoteRecord(target string) bool {
-	if dir, err := filepath.EvalSymlinks(w.src.Dir); err == nil {
-		if relative, err := filepath.Rel(dir, target); err == nil {
-			target = relative
-		}
-	}
-	return slices.ContainsFunc(strings.Split(target, "/"), isVoteRecord)
 }
 
 // wanted reports whether the source includes a path, or something below it.
