@@ -113,7 +113,7 @@ func awsConfig(
 			identityTokenFile(creds.tokenFile),
 			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
-	if role != "" && !creds.keys { // access keys from Options.Env are used directly
+	if role != "" {
 		c, err := newSTSClient()
 		if err != nil {
 			return cfg, err
@@ -126,7 +126,6 @@ func awsConfig(
 // awsCredentials are the credentials specified in Options.Env. The zero value selects the default locations.
 type awsCredentials struct {
 	static aws.CredentialsProvider
-	keys   bool // static holds access keys
 
 	tokenFile, role, session string // a web identity
 
@@ -143,7 +142,7 @@ func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err er
 	if id := env.fromList("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"); id != "" {
 		secret := env.fromList("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
 		token := env.fromList("AWS_SESSION_TOKEN")
-		return awsCredentials{static: credentials.NewStaticCredentialsProvider(id, secret, token), keys: true}, nil
+		return awsCredentials{static: credentials.NewStaticCredentialsProvider(id, secret, token)}, nil
 	}
 	if file := env.fromList("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
 		creds = awsCredentials{
@@ -160,9 +159,11 @@ func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err er
 	if file := env.fromList("AWS_CONFIG_FILE"); file != "" {
 		creds.configFiles = []string{file}
 	}
-	creds.profile = env.get("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
-	if creds.profile == "" && len(creds.credentialsFiles)+len(creds.configFiles) > 0 {
-		creds.profile = "default" // an explicit profile takes precedence over keys in the process's environment
+	if len(creds.credentialsFiles)+len(creds.configFiles) == 0 {
+		creds.profile = env.get("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
+		return creds, nil
 	}
+	// An explicit profile takes precedence over the keys and the profile in the process's environment.
+	creds.profile = cmp.Or(env.fromList("AWS_PROFILE", "AWS_DEFAULT_PROFILE"), "default")
 	return creds, nil
 }
