@@ -37,38 +37,37 @@ type folder struct {
 	shared fs.FileMode // read permissions for others, regardless of umask
 }
 
-// readerModes maps the values of readable_by to permission bits.
-var readerModes = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
-
-// share gives the readable_by users access to a new folder. It keeps the setgid bit, which makes new files inherit
-// the folder's group.
-func (f *folder) share(dir string) error {
-	if f.shared == 0 {
-		return nil
-	}
-	info, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
-	return os.Chmod(dir, info.Mode()|f.shared|f.shared>>2)
-}
-
 func openFolder(u *url.URL, root string, o Options) (*folder, error) {
 	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
 	f := &folder{root: root, limits: o.Limits, shared: readerModes[u.Query().Get("readable_by")]}
 	if create {
-		missing := f.checkRoot() != nil
-		err := durable.MkdirAll(f.root)
-		if err == nil && missing {
-			err = f.share(f.root)
-		}
-		if err != nil {
+		if err := f.createRoot(); err != nil {
 			v := f.diagnose(err)
 			return nil, &Problem{Code: v.code, Hint: cmp.Or(v.hint, codeDescriptions[v.code].hint), Err: err}
 		}
 	}
 	f.sweep()
 	return f, nil
+}
+
+// createRoot creates the store's folder and its missing parents.
+func (f *folder) createRoot() error {
+	var missing []string
+	for dir := f.root; ; dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		missing = append(missing, dir)
+	}
+	if err := durable.MkdirAll(f.root); err != nil {
+		return err
+	}
+	for _, dir := range missing {
+		if err := f.share(dir); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func folderOf(u *url.URL) (string, error) {
@@ -103,6 +102,9 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 		if err := f.mkdir(dir); err != nil {
 			return err
 		}
+	}
+	if err := f.shareFolders(ctx, filepath.Dir(final)); err != nil {
+		return err
 	}
 	temp, err := os.CreateTemp(filepath.Join(f.root, unfinishedDir), filepath.Base(final)+".*") // mode 0600
 	if err != nil {
@@ -158,9 +160,19 @@ func renameNoReplace(from, to string) error {
 	return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 }
 
+var errNoExclusiveName = errors.New("the file system has neither hard links nor RENAME_NOREPLACE")
+
+// linkProblem explains why a file that this process has just created cannot get a second name.
+func linkProblem(err error) error {
+	if errors.Is(err, syscall.EPERM) || errors.Is(err, errors.ErrUnsupported) { // see EPERM in link(2)
+		return errNoExclusiveName
+	}
+	return err
+}
+
 func link(from, to string) error {
 	if err := os.Link(from, to); err != nil {
-		return err
+		return linkProblem(err)
 	}
 	return os.Remove(from)
 }
@@ -180,9 +192,6 @@ func (f *folder) mkdir(dir string) error {
 		}
 	}
 	err := os.Mkdir(dir, 0o700)
-	if err == nil {
-		err = f.share(dir)
-	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
@@ -381,6 +390,8 @@ func (f *folder) diagnose(err error) diagnosis {
 	case errors.Is(err, durable.ErrForeign):
 		return diagnosis{code: Permission, hint: "root must not write to another user's folder: " +
 			"run the command as the folder's owner"}
+	case errors.Is(err, errNoExclusiveName):
+		return diagnosis{code: Replaces, hint: "use a folder on another file system, or the storage's S3 API if it has one"}
 	case errors.Is(err, errTooBig):
 		return diagnosis{code: TooBig}
 	case errors.Is(err, Unreadable):

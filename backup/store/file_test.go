@@ -335,3 +335,54 @@ func TestFolderIsReadableByOthersOnRequest(t *testing.T) {
 		t.Errorf("an unknown value: %v", err)
 	}
 }
+
+func expectModes(t *testing.T, top string, want map[string]fs.FileMode) {
+	t.Helper()
+	for name, want := range want {
+		info, err := os.Stat(filepath.Join(top, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info.Mode().Perm() != want {
+			t.Errorf("%s has the mode %v, want %v", name, info.Mode().Perm(), want)
+		}
+	}
+}
+
+func TestAFolderInUseBecomesReadableByOthers(t *testing.T) {
+	top := t.TempDir()
+	raw := "file://" + top + "/store?create_dir=true"
+	if err := open(t, raw, Options{}).Put(t.Context(), "a/b/old", nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(top, "store/private"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := open(t, raw+"&readable_by=group", Options{}).Put(t.Context(), "a/b/new", nil); err != nil {
+		t.Fatal(err)
+	}
+	expectModes(t, top, map[string]fs.FileMode{
+		"store": 0o750, "store/a": 0o750, "store/a/b": 0o750, "store/a/b/old": 0o640, "store/a/b/new": 0o640,
+		"store/private": 0o600,
+	})
+}
+
+func TestOnlyTheParentsThatAStoreCreatesBecomeReadableByOthers(t *testing.T) {
+	top := t.TempDir()
+	if err := os.Chmod(top, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	open(t, "file://"+top+"/blocks/mainnet?create_dir=true&readable_by=all", Options{})
+	expectModes(t, top, map[string]fs.FileMode{".": 0o700, "blocks": 0o755, "blocks/mainnet": 0o755})
+}
+
+func TestAFileSystemWithoutHardLinksIsNamed(t *testing.T) {
+	for errno, want := range map[syscall.Errno]Code{
+		syscall.EPERM: Replaces, syscall.ENOTSUP: Replaces, syscall.ENOSYS: Replaces, syscall.EACCES: Permission,
+	} {
+		err := linkProblem(&os.LinkError{Op: "link", Err: errno})
+		if got := new(folder).diagnose(err).code; got != want {
+			t.Errorf("%v: got %q, want %q", errno, got, want)
+		}
+	}
+}
