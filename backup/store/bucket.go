@@ -96,7 +96,7 @@ func (b *Bucket) Stream(ctx context.Context, name string) (io.ReadCloser, error)
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, _, err := c.read(ctx, c.prefix+name)
+	body, _, err := c.open(ctx, name)
 	if err != nil {
 		p, _ := b.problem("read "+name, err)
 		return nil, p

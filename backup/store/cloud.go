@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"roundtable/backup"
@@ -48,8 +49,34 @@ func (c *cloud) wrapNoBucket(err error) error {
 	return err
 }
 
+var (
+	errNotListed = errors.New("it is not in the listing")
+	errListed    = errors.New("the answer is 404, but the object is in the listing")
+)
+
+// confirmMissing explains the failure of a request for an object. A proxy without a route answers every request with a
+// plain 404, as some stores do for a missing object. So that answer counts only if a listing agrees.
+func (c *cloud) confirmMissing(ctx context.Context, name string, err error) error {
+	if err == nil || !c.diagnose(err).plain404 {
+		return err
+	}
+	objects, _, err := c.page(ctx, name, "")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(objects, func(o backup.Object) bool { return o.Name == name }) {
+		return errListed
+	}
+	return errNotListed
+}
+
+func (c *cloud) open(ctx context.Context, name string) (body io.ReadCloser, size int64, err error) {
+	body, size, err = c.read(ctx, c.prefix+name)
+	return body, size, c.confirmMissing(ctx, name, err)
+}
+
 func (c *cloud) get(ctx context.Context, name string, limit int64) ([]byte, error) {
-	r, size, err := c.read(ctx, c.prefix+name)
+	r, size, err := c.open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +110,18 @@ func (c *cloud) page(ctx context.Context, prefix, from string) ([]backup.Object,
 	return objects, next, nil
 }
 
-func (c *cloud) remove(ctx context.Context, name string) error { return c.erase(ctx, c.prefix+name) }
+func (c *cloud) remove(ctx context.Context, name string) error {
+	return c.confirmMissing(ctx, name, c.erase(ctx, c.prefix+name))
+}
 
 func (c *cloud) diagnose(err error) diagnosis {
-	if errors.Is(err, errTooBig) {
+	switch {
+	case errors.Is(err, errTooBig):
 		return diagnosis{code: TooBig}
+	case errors.Is(err, errNotListed):
+		return diagnosis{code: NotFound}
+	case errors.Is(err, errListed):
+		return diagnosis{code: Server, temporary: true}
 	}
 	v, ok := c.classify(err)
 	if errors.Is(err, errNoBucket) {

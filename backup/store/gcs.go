@@ -157,6 +157,7 @@ func drain(resp *http.Response) error {
 }
 
 type gcsError struct {
+	fromAPI         bool // the body is an error of the JSON API
 	status          int
 	message, reason string
 	after           time.Duration
@@ -177,6 +178,7 @@ func newGCSError(resp *http.Response) *gcsError {
 		return e
 	}
 	e.message = answer.Error.Message
+	e.fromAPI = e.message != ""
 	if len(answer.Error.Errors) > 0 {
 		e.reason = answer.Error.Errors[0].Reason
 	}
@@ -198,12 +200,12 @@ func (*gcsBucket) classify(err error) (diagnosis, bool) {
 	v := diagnoseStatus(answer.status)
 	v.text = answer.message
 	switch {
-	case answer.status == http.StatusNotFound && !strings.Contains(answer.message, "No such object"):
-		// A missing object gives "No such object: bucket/name". A missing bucket gives "The specified bucket does not
-		// exist.", even in a request for an object. An emulator may return only "Not Found".
-		if strings.Contains(strings.ToLower(answer.message), "bucket") {
-			v.code = NoBucket
-		}
+	case v.plain404 && strings.Contains(answer.message, "No such object"):
+		v = diagnosis{code: NotFound, text: answer.message}
+	case v.plain404 && strings.Contains(strings.ToLower(answer.message), "bucket"): // even in a request for an object
+		v = diagnosis{code: NoBucket, text: answer.message}
+	case v.plain404 && answer.fromAPI: // an emulator says only "Not Found"
+		v = diagnosis{code: NotFound, text: answer.message}
 	case strings.Contains(strings.ToLower(answer.reason), "ratelimit"):
 		v = diagnosis{code: Throttled, temporary: true, text: answer.message}
 	case answer.reason == "quotaExceeded", answer.reason == "storageQuotaExceeded":

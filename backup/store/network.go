@@ -51,7 +51,8 @@ func diagnoseStatus(code int) diagnosis {
 	case http.StatusForbidden:
 		return diagnosis{code: Permission}
 	case http.StatusNotFound:
-		return diagnosis{code: NotFound}
+		return diagnosis{code: Refused, plain404: true, hint: "the answer is a plain 404, which may not be the store's: " +
+			"check the endpoint and the bucket's name, and that a proxy in front of the store has a route to it"}
 	case http.StatusConflict: // a concurrent write
 		return diagnosis{code: Server, temporary: true}
 	case http.StatusPreconditionFailed:

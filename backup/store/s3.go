@@ -134,7 +134,6 @@ var s3Codes = map[string]diagnosis{
 	"AccountProblem":                     {code: Permission},
 	"NoSuchBucket":                       {code: NoBucket},
 	"NoSuchKey":                          {code: NotFound},
-	"NotFound":                           {code: NotFound},
 	"RequestTimeTooSkewed":               {code: Clock},
 	"RequestExpired":                     {code: Clock},
 	"PreconditionFailed":                 {code: Exists},
@@ -168,6 +167,8 @@ func (*s3Bucket) classify(err error) (diagnosis, bool) {
 	case errors.Is(err, errContended):
 		return diagnosis{code: Server, temporary: true, hint: "if this persists, " +
 			"delete all but the oldest version of the object"}, true
+	case errors.Is(err, errBucketTakenForObject):
+		return diagnosis{code: BadURL, hint: "remove the bucket's name from the endpoint: it belongs only after s3://"}, true
 	case errors.Is(err, errListingStuck):
 		return diagnosis{code: Wrong, hint: "use a store that implements ListObjectsV2"}, true
 	case strings.Contains(err.Error(), "checksum did not match: algorithm"): // the library's error type is private

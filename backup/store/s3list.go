@@ -8,6 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -22,6 +23,10 @@ const (
 
 var errListingStuck = errors.New("the listing is incomplete, and the store does not send the rest")
 
+// errBucketTakenForObject is the result of an endpoint that already names a bucket, in its host or its path. Objects can
+// be written and read there, below a folder with the bucket's name, but they cannot be listed.
+var errBucketTakenForObject = errors.New("the store took the bucket's name for an object's, and answered NoSuchKey")
+
 func (b *s3Bucket) list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	in := &s3.ListObjectsV2Input{Bucket: b.name, Prefix: &prefix, MaxKeys: aws.Int32(pageSize)}
 	if token, ok := strings.CutPrefix(from, cursorToken); ok {
@@ -33,6 +38,9 @@ func (b *s3Bucket) list(ctx context.Context, prefix, from string) (objects []bac
 		options = append(options, s3.WithAPIOptions(addMarker(name)))
 	}
 	out, err := b.client.ListObjectsV2(ctx, in, options...)
+	if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() == "NoSuchKey" {
+		return nil, "", errBucketTakenForObject
+	}
 	if err != nil {
 		return nil, "", withPermission("s3:ListBucket", err)
 	}

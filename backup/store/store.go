@@ -56,6 +56,7 @@ type diagnosis struct {
 	hint      string        // overrides the code's default hint; may be ""
 	text      string        // overrides the error's message; may be ""
 	after     time.Duration // the delay that the store asks for; 0: none
+	plain404  bool          // the answer has the status 404, but no error of the store's API
 }
 
 // Open opens the store at a URL:
