@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/options"
@@ -11,10 +10,9 @@ import (
 // Setting is one `key = value` of a config.ini. Keys may repeat.
 type Setting = options.Setting
 
-// ParseINI parses a config.ini as nodeos does, but also accepts a leading byte order mark, which nodeos rejects
-// (Roundtable never writes one). The wrapped error names the offending line.
+// ParseINI is nodeargs.ParseINI for a template. The wrapped error names the offending line.
 func ParseINI(text string) ([]Setting, error) {
-	all, err := nodeargs.ParseINI(strings.TrimPrefix(text, "\ufeff"))
+	all, err := nodeargs.ParseINI(text)
 	if err != nil {
 		return nil, fmt.Errorf("node: config template, %w", err)
 	}

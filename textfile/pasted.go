@@ -12,7 +12,7 @@ import (
 // Web pages, chats and word processors add characters that nobody sees, or that look like plain ones. In an address or
 // a key, they cause errors that seem to make no sense. Clean undoes those whose meaning is certain: spaces and invisible
 // characters. The checks name all others, since a dash, for example, may stand for one hyphen or for several. Free text,
-// such as a path, a password or a memo, is never cleaned, and gets only CheckUTF8.
+// such as a password or a memo, is never cleaned, and neither is a path.
 
 // replacement is what a decoder leaves in place of bytes that it could not read.
 const replacement = string(utf8.RuneError)
@@ -54,6 +54,14 @@ func Clean(text string) string {
 
 // CleanValue is like Clean, and also removes the space around a value.
 func CleanValue(value string) string { return strings.TrimSpace(Clean(value)) }
+
+// CleanIfPasted is CleanValue for a value whose plain spaces may matter: it leaves one that Clean would not change.
+func CleanIfPasted(value string) string {
+	if Clean(value) == value {
+		return value
+	}
+	return CleanValue(value)
+}
 
 // CharacterError names a character that must not be in a value.
 type CharacterError struct {
@@ -129,6 +137,29 @@ func CheckPasted(value string) error { return check(value, isPasted) }
 // CheckASCII is for an address, an account, a number or a key. It is like CheckPasted, but also refuses letters beyond
 // ASCII.
 func CheckASCII(value string) error { return check(value, isNotPlainASCII) }
+
+// CheckPath is like CheckUTF8, but also refuses a special space, an invisible character or a typographic quote at either
+// end of a path. It would silently name another file.
+func CheckPath(path string) error {
+	_, lastSize := utf8.DecodeLastRuneInString(path)
+	for _, offset := range []int{0, len(path) - lastSize} {
+		r, _ := utf8.DecodeRuneInString(path[offset:])
+		isStray := unicode.In(r, unicode.White_Space, unicode.Cf, unicode.Quotation_Mark)
+		if r > unicode.MaxASCII && isStray {
+			return CharacterAt(path, offset)
+		}
+	}
+	return CheckUTF8(path)
+}
+
+// CheckLocation is CheckPasted for a URL, and CheckPath for a path, also in the form of a file or unix URL.
+func CheckLocation(location string) error {
+	scheme, _, isURL := strings.Cut(location, "://")
+	if !isURL || scheme == "file" || scheme == "unix" {
+		return CheckPath(location)
+	}
+	return CheckPasted(location)
+}
 
 // Explain adds the first pasted character of a text to the error with which a parser has refused that text. It skips
 // lines that begin with #, and returns nil for nil.

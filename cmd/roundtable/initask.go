@@ -14,6 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/hint"
@@ -131,10 +132,13 @@ func (v interview) askFile(name, question string, check func(path string) error)
 
 func checkTemplate(path string) error {
 	text, err := textfile.Read(path)
-	if err == nil {
-		_, err = node.ParseINI(string(text))
+	if err != nil {
+		return err
 	}
-	return err
+	if _, err := node.ParseINI(string(text)); err != nil {
+		return err
+	}
+	return nodeargs.CheckINI(string(text))
 }
 
 func checkSnapshot(source string) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,11 +16,31 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/reader"
 	"roundtable/textfile"
 )
 
 var listComment = regexp.MustCompile(`(^|\s)#.*|^\s*(;|//).*`)
+
+// readSnapshotList returns the entries of a list of files and URLs, without comments.
+func readSnapshotList(stdin io.Reader) (entries []string, err error) {
+	list, err := textfile.ReadAll(stdin, "stdin")
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(textfile.UnixLines(string(list))) {
+		clean := strings.TrimSpace(listComment.ReplaceAllString(textfile.Clean(line), ""))
+		switch {
+		case clean == "":
+		case strings.Contains(clean, "://"):
+			entries = append(entries, clean)
+		default: // a path stays as it is
+			entries = append(entries, strings.TrimSpace(listComment.ReplaceAllString(line, "")))
+		}
+	}
+	return entries, nil
+}
 
 func readerPlanCommand() *cobra.Command {
 	var genesis, checksums string
@@ -40,16 +61,14 @@ each file by its path or URL, or else by its name.`,
 			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
 	}, func(_ *cobra.Command, snapshots []string, con *console) error {
 		if len(snapshots) == 1 && snapshots[0] == "-" {
-			list, err := textfile.ReadAll(con.stdin, "stdin")
-			if err != nil {
+			var err error
+			if snapshots, err = readSnapshotList(con.stdin); err != nil {
 				return exit.From(exit.Failed, fmt.Errorf("cannot read the list of snapshots: %w", err))
 			}
-			snapshots = nil
-			for line := range strings.Lines(textfile.UnixLines(string(list))) {
-				line = strings.TrimSpace(listComment.ReplaceAllString(line, ""))
-				if line != "" {
-					snapshots = append(snapshots, line)
-				}
+		}
+		for i, snapshot := range snapshots {
+			if err := textfile.CheckLocation(snapshot); err != nil {
+				return exit.From(exit.Usage, fmt.Errorf("snapshot %d of the list: %w", i+1, err))
 			}
 		}
 		if others := slices.DeleteFunc(slices.Clone(snapshots), backfill.IsSnapshot); len(others) > 0 {
@@ -123,6 +142,9 @@ Kubernetes. Each needs enough memory and disk space for the chain state.`,
 			text, err := textfile.Read(template)
 			if err != nil {
 				return exit.New(exit.Failed, err.Error(), "--nodeos-config takes a file in the format of nodeos' config.ini")
+			}
+			if err := nodeargs.CheckINI(string(text)); err != nil {
+				return exit.From(exit.Failed, fmt.Errorf("%s: %w", template, err))
 			}
 			job.Template = string(text)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -14,7 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/textfile"
 )
 
@@ -253,7 +254,7 @@ func parseSettings(args []string) (patch wire.ConfigPatch, keys []string, err er
 	return patch, keys, nil
 }
 
-// readOverlay reads config.ini lines from file, or from in if file is "-", and normalizes line endings.
+// readOverlay reads config.ini lines from file, or from in if file is "-", as clean UTF-8 with LF.
 func readOverlay(file string, in io.Reader) (string, error) {
 	if file != "-" {
 		f, err := os.Open(file)
@@ -263,9 +264,13 @@ func readOverlay(file string, in io.Reader) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := textlimit.ReadAll(in, file) // the server enforces the overlay's size limit
-	if err == nil {
-		text, err = textfile.Decode(text)
+	text, err := textfile.ReadAll(in, file) // the server enforces the overlay's size limit
+	if err != nil {
+		return "", err
 	}
-	return strings.ReplaceAll(string(text), "\r\n", "\n"), err
+	lines := textfile.UnixLines(string(text))
+	if err := nodeargs.CheckINI(lines); err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
+	}
+	return strings.ToValidUTF8(nodeargs.CleanINI(lines), "?"), nil // only comments can still have invalid bytes
 }

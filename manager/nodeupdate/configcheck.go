@@ -19,6 +19,9 @@ import (
 // checkConfig starts nodeos version v in a dry run, and returns an error if v rejects conf. If the dry run fails for
 // another reason, it returns only a note.
 func (u *Updater) checkConfig(ctx context.Context, v version, conf configuration) (note string, err error) {
+	if err := v.checkCharacters(); err != nil {
+		return "", err
+	}
 	if u.isDiscarded(conf) {
 		return "configuration not checked (the node may roll back to its previous one)", nil
 	}

@@ -58,9 +58,10 @@ func (c configuration) hash() string {
 }
 
 // normalizeINI sorts config.ini lines by key, keeping the order of each key's values. Invalid input is returned
-// unchanged.
+// unchanged. Stored configurations are found by their hashes, so pasted characters must keep counting.
 func normalizeINI(lines string) string {
-	all, err := node.ParseINI(lines)
+	text, _ := textfile.Decode([]byte(lines)) // the API stores an overlay as it was sent; a hash needs no valid text
+	all, err := nodeargs.ParseINIExactly(string(text))
 	if err != nil {
 		return lines
 	}

@@ -57,9 +57,12 @@ func (u *Updater) checkDisk() {
 	}
 }
 
-// offerConfig stores a configuration as the one on disk, unless it drops a finalizer key that is needed or leaves data
-// behind. The caller holds u.mu.
+// offerConfig stores a configuration as the one on disk, unless it has a wrong character, drops a finalizer key that
+// is needed or leaves data behind. The caller holds u.mu.
 func (u *Updater) offerConfig(local configuration, blsKeys []string) error {
+	if err := u.checkEditedCharacters(local); err != nil {
+		return err
+	}
 	if err := u.checkRemovedKeys(local); err != nil {
 		return err
 	}

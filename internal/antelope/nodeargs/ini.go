@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"roundtable/textfile"
 )
 
 // Setting is one `key = value` of a config.ini, or one option of a command line. Keys may repeat.
@@ -18,7 +20,11 @@ const iniWhitespace = " \t\r\n"
 // ParseINI parses a config.ini: `#` starts a comment anywhere, even inside quotes; white space around key and value is
 // ignored; `[section]` adds the prefix "section." to the keys after it. Values are returned as written: see [Path].
 // An error names the line but never shows it, since it may contain a private key.
-func ParseINI(text string) ([]Setting, error) {
+// Unlike nodeos, it first applies CleanINI.
+func ParseINI(text string) ([]Setting, error) { return ParseINIExactly(CleanINI(text)) }
+
+// ParseINIExactly is ParseINI without CleanINI.
+func ParseINIExactly(text string) ([]Setting, error) {
 	var all []Setting
 	section := ""
 	n := 0
@@ -39,7 +45,7 @@ func ParseINI(text string) ([]Setting, error) {
 		key, value, ok := strings.Cut(line, "=")
 		key = strings.Trim(key, iniWhitespace)
 		if !ok || key == "" {
-			return nil, fmt.Errorf("line %d: want `key = value`%s", n, lineHint(line))
+			return nil, textfile.Explain(fmt.Errorf("line %d: want `key = value`%s", n, lineHint(line)), line)
 		}
 		all = append(all, Setting{Key: section + key, Value: strings.Trim(value, iniWhitespace)})
 	}

@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/hint"
+	"roundtable/textfile"
 )
 
 // sha256Line matches a line that sha256sum prints. The * marks its binary mode.
@@ -19,18 +21,21 @@ var sha256Line = regexp.MustCompile(`^([0-9a-fA-F]{64})\s+\*?(.+)$`)
 func AddChecksums(plan []Range, list string) error {
 	byPath := map[string][]string{}
 	byName := map[string][]string{}
-	for line := range strings.Lines(list) {
-		if m := sha256Line.FindStringSubmatch(strings.TrimSpace(line)); m != nil {
-			sum := strings.ToLower(m[1])
-			byPath[m[2]] = append(byPath[m[2]], sum)
-			byName[path.Base(m[2])] = append(byName[path.Base(m[2])], sum)
+	for line := range strings.Lines(string(textfile.Tidy([]byte(list)))) {
+		m := sha256Line.FindStringSubmatch(strings.TrimSpace(line))
+		if m == nil {
+			continue
 		}
+		sum := strings.ToLower(m[1])
+		byPath[m[2]] = append(byPath[m[2]], sum)
+		byName[path.Base(m[2])] = append(byName[path.Base(m[2])], sum)
 	}
 	if len(byPath) == 0 {
-		return hint.New("the list of checksums has no SHA-256", "write it as sha256sum does: CHECKSUM  FILE")
+		return hint.With(textfile.Explain(errors.New("the list of checksums has no SHA-256"), list),
+			"write it as sha256sum does: CHECKSUM  FILE")
 	}
 	for i, r := range plan {
-		file := cmp.Or(r.Genesis, r.Snapshot)
+		file := textfile.Clean(cmp.Or(r.Genesis, r.Snapshot)) // as the names in the list
 		sums := byPath[file]
 		if sums == nil {
 			sums = byName[fileName(file)]
@@ -42,6 +47,8 @@ func AddChecksums(plan []Range, list string) error {
 		}
 		if len(sums) == 1 {
 			plan[i].SHA256 = sums[0]
+		} else if err := checkDashes(byName, fileName(file)); err != nil {
+			return fmt.Errorf("the name of range %d's file in the list of checksums: %w", i, err)
 		}
 	}
 	return nil
@@ -52,6 +59,18 @@ func CheckSources(plan []Range) error {
 	for i, r := range plan {
 		if _, err := r.parseSource(); err != nil {
 			return fmt.Errorf("the file of range %d: %w", i, err)
+		}
+	}
+	return nil
+}
+
+var anyDashes = regexp.MustCompile(`\p{Pd}+`)
+
+// checkDashes names a typographic dash because of which a file was not found in the list, and would not be verified.
+func checkDashes(byName map[string][]string, file string) error {
+	for name := range byName {
+		if anyDashes.ReplaceAllString(name, "-") == anyDashes.ReplaceAllString(file, "-") {
+			return textfile.CheckPasted(name)
 		}
 	}
 	return nil

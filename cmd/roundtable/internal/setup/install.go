@@ -20,7 +20,6 @@ import (
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/stablejson"
-	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -152,6 +151,9 @@ func readTemplate(home string, open Input) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := nodeargs.CheckINI(string(text)); err != nil {
+		return "", fmt.Errorf("--config-template: %w", err)
+	}
 	trial, err := stage(home, TemplateFile, Text(string(text)))
 	if err != nil {
 		return "", err
@@ -270,11 +272,7 @@ func readText(open Input, flag string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := textlimit.ReadAll(file, flag)
-	if err != nil {
-		return nil, err
-	}
-	return textfile.Decode(text)
+	return textfile.ReadAll(file, flag)
 }
 
 // FinalizerKeys returns the public finalizer keys in the files that Install keeps in a complete home.

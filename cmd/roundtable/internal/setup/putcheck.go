@@ -4,17 +4,18 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 
 	"filippo.io/age"
-	"github.com/pelletier/go-toml/v2"
 
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/hint"
-	"roundtable/node"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )
@@ -48,47 +49,64 @@ func replacementProblem(path, next string) string {
 	}
 	for _, kind := range fileKinds {
 		applies := kind.extension == "" || kind.extension == filepath.Ext(path)
-		if applies && kind.matches(before) && !kind.matches(after) {
-			return kind.problem
+		if !applies || kind.check(before) != nil {
+			continue
+		}
+		if err := kind.check(after); err != nil {
+			return err.Error()
 		}
 	}
 	return ""
 }
 
-// fileKinds lists what a file in a home can be recognized as.
+// fileKinds lists what a file in a home can be recognized as. The errors continue a sentence about the file.
 var fileKinds = []struct {
 	extension string // "": any
-	problem   string // of a file that does not match
-	matches   func(text []byte) bool
+	check     func(text []byte) error
 }{
-	{"", "is empty", func(text []byte) bool { return len(bytes.TrimSpace(text)) > 0 }},
-	{"", "is not a list of private keys", func(text []byte) bool {
+	{"", func(text []byte) error { return problemUnless(len(bytes.TrimSpace(text)) > 0, "is empty", text) }},
+	{"", func(text []byte) error {
 		_, err := gate.ParseKeys(text)
-		return err == nil
+		return problemUnless(err == nil, "is not a list of private keys", text)
 	}},
-	{"", "has no key for backups", func(text []byte) bool {
-		_, err := age.ParseIdentities(bytes.NewReader(withoutIndentation(text)))
-		return err == nil
+	{"", func(text []byte) error {
+		_, err := age.ParseIdentities(bytes.NewReader(textfile.Tidy(text)))
+		return problemUnless(err == nil, "has no key for backups", text)
 	}},
-	{"", "has no PEM block", func(text []byte) bool {
-		block, _ := pem.Decode(withoutIndentation(text))
-		return block != nil
+	{"", func(text []byte) error {
+		block, _ := pem.Decode(textfile.Tidy(text))
+		return problemUnless(block != nil, "has no PEM block", text)
 	}},
-	{".toml", "is not valid TOML", func(text []byte) bool { return toml.Unmarshal(text, new(map[string]any)) == nil }},
-	{".json", "is not valid JSON", json.Valid},
-	{".ini", "is not a config.ini", func(text []byte) bool {
-		_, err := node.ParseINI(string(text))
-		return err == nil
+	{".toml", func(text []byte) error {
+		if err := tomlfile.Unmarshal(text, new(map[string]any)); err != nil {
+			return fmt.Errorf("is not valid TOML: %w", err)
+		}
+		return nil
+	}},
+	{".json", func(text []byte) error { return problemUnless(json.Valid(text), "is not valid JSON", text) }},
+	{".ini", func(text []byte) error {
+		if _, err := nodeargs.ParseINI(string(text)); err != nil {
+			return fmt.Errorf("is not a config.ini: %w", err)
+		}
+		return nil
+	}},
+	{".ini", func(text []byte) error {
+		if err := nodeargs.CheckINI(string(text)); err != nil {
+			return fmt.Errorf("has a wrong character: %w", err)
+		}
+		return nil
 	}},
 }
 
-// withoutIndentation trims each line, as pasted text may need.
-func withoutIndentation(text []byte) (trimmed []byte) {
-	for line := range bytes.Lines(text) {
-		trimmed = append(trimmed, bytes.TrimSpace(line)...)
-		trimmed = append(trimmed, '\n')
+// problemUnless returns nil if a text matches its kind, and otherwise the problem with its likely cause.
+func problemUnless(matches bool, problem string, text []byte) error {
+	if matches {
+		return nil
 	}
-	return trimmed
+	if _, err := textfile.Decode(text); err != nil {
+		return fmt.Errorf("%s: %w", problem, err)
+	}
+	return textfile.Explain(errors.New(problem), string(text))
 }
 
 // maxCheckedSize is more than any file of keys or settings has.
@@ -102,10 +120,8 @@ func readStart(path string) ([]byte, error) {
 	}
 	defer file.Close()
 	start, err := io.ReadAll(io.LimitReader(file, maxCheckedSize))
-	if text, decodeErr := textfile.Decode(start); decodeErr == nil {
-		return text, err
-	}
-	return start, err
+	text, _ := textfile.Decode(start) // any file may be put, and one that is not text matches no kind
+	return text, err
 }
 
 func checkSnapshotFormat(path string) error {
