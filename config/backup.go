@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"maps"
@@ -300,11 +299,15 @@ func (c *Config) Missing() error {
 		var keys []age.Identity
 		text, err := ReadKey(r.EncryptionKeyFile)
 		if err == nil {
-			keys, err = age.ParseIdentities(bytes.NewReader(textfile.Tidy([]byte(text))))
+			text = string(textfile.Tidy([]byte(text)))
+			keys, err = age.ParseIdentities(strings.NewReader(text))
 		}
 		switch {
+		case errors.Is(err, textfile.ErrEncoding):
+			found.add(c, at+"encryption_key_file", "check that this is the right file", "%v", err)
 		case err != nil:
-			found.add(c, at+"encryption_key_file", "create one with: roundtable backup keygen", "is not an age identity file")
+			found.add(c, at+"encryption_key_file", "create one with: roundtable backup keygen",
+				"%v", textfile.Explain(errors.New("is not an age identity file"), text))
 		case mixesKeyTypes(keys, r.Recipients):
 			found.add(c, at+"recipients",
 				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file; "+

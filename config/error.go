@@ -57,7 +57,7 @@ func (l *problems) add(c *Config, key, hint, format string, args ...any) {
 	}
 	*l = append(*l, &Problem{
 		File: file, Key: key, Value: hideMisplacedSecret(c.formatValue(key)),
-		Message: fmt.Sprintf(format, args...), Hint: hint,
+		Message: fmt.Sprintf(format, args...) + c.pastedCause(key), Hint: hint,
 	})
 }
 

@@ -17,6 +17,7 @@ var effectChecks = []func(*Config, *problems){
 	(*Config).checkReaderStore,
 	(*Config).checkRepositoryUse,
 	(*Config).checkGenesisIsAFile,
+	(*Config).checkPasted,
 }
 
 // Ineffective reports the settings of a valid configuration that cannot take effect. A home with such a setting may

@@ -60,7 +60,7 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 	c.flags = flags
 	text, err := textfile.Decode(text)
 	if err != nil {
-		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be UTF-8 text"}
+		return nil, &Problem{File: file, Message: err.Error(), Hint: "check that this is the right file"}
 	}
 	var doc map[string]any
 	if e, failed := errors.AsType[*tomlfile.Error](tomlfile.Unmarshal(text, &doc)); failed {
@@ -88,7 +88,7 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 			}
 			*found = append(*found, &Problem{File: c.file, Key: key, Message: "is a section, not a key", Hint: "write it as [" + name + "]"})
 		case !known || strings.Contains(name, "."):
-			*found = append(*found, &Problem{File: c.file, Key: key, Message: "unknown key", Hint: c.suggest(key)})
+			*found = append(*found, &Problem{File: c.file, Key: tomlfile.Printable(key), Message: unknownKey(key), Hint: c.suggest(key)})
 		default:
 			c.set[key] = true
 			c.origin[key] = c.file
@@ -100,6 +100,9 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 		}
 	}
 }
+
+// unknownKey returns the message for a key that does not exist.
+func unknownKey(key string) string { return textfile.Explain(tomlfile.ErrUnknownKey, key).Error() }
 
 func (c *Config) suggest(key string) string {
 	if !strings.Contains(key, ".") {

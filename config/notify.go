@@ -126,7 +126,11 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
-	line := strings.TrimSpace(string(text))
+	u, err := parseSecretURL(textfile.CleanValue(string(text)), format)
+	return u, textfile.Explain(err, string(text))
+}
+
+func parseSecretURL(line, format string) (*url.URL, error) {
 	u, err := url.Parse(line)
 	switch {
 	case line == "":

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"roundtable/internal/lib/tomlfile"
 )
 
 // A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. All its
@@ -69,7 +71,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 				if n := Nearest(k, names(fields)); n != "" {
 					hint = "did you mean " + n + "?"
 				}
-				bad(key+"."+k, "unknown key", hint)
+				bad(key+"."+tomlfile.Printable(k), unknownKey(k), hint)
 				continue
 			}
 			c.origin[fields[i].key] = origin

@@ -5,21 +5,30 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"roundtable/textfile"
 )
 
 // A credentials file is parsed like shell assignments, but nothing in it is ever run. Unlike in a shell, spaces around
 // the = are allowed, and ; & | < > ( ) within a value are literal, because connection strings and signatures are full
 // of them.
 
+// blanks is for a character class. A web page may have put a special space or an invisible character anywhere.
+const blanks = ` \t\p{Zs}\p{Cf}`
+
 var (
 	// filler matches what may appear before or between assignments.
-	filler = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
+	filler = regexp.MustCompile(`^(?:[` + blanks + `;]+|\\\n|#[^\n]*|(?:export|readonly|declare[` + blanks + `]+-x)\b|` +
+		`set[` + blanks + `]+[-+][aeu]+\b)`)
 	// assignmentStart matches a name and its =, if it has one.
-	assignmentStart = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
+	assignmentStart = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[` + blanks + `]*(=)|[ \t\p{Zs};\n]|$)`)
+	leadingBlanks   = regexp.MustCompile(`^[` + blanks + `]*`)
 	// nextStatement matches what may follow a value.
 	nextStatement = regexp.MustCompile(`^(?:$|[\n#;]|[A-Za-z_]\w*=)`)
 	// separator matches a semicolon that ends a value.
-	separator = regexp.MustCompile(`^;(?:$|[ \t\n]|export\b|(?:AWS|AZURE|GOOGLE)_\w+=)`)
+	separator = regexp.MustCompile(`^;(?:$|[` + blanks + `\n]|export\b|(?:AWS|AZURE|GOOGLE)_\w+=)`)
 	variable  = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
 )
 
@@ -40,17 +49,20 @@ type envParser struct {
 	env  []string
 }
 
+func isPassword(name string) bool { return strings.HasSuffix(name, "_PASSWORD") }
+
 // parseEnv parses the text for ReadEnv. On error it also returns the line number.
 func parseEnv(data []byte) (env []string, line int, err error) {
 	if len(data) > maxEnv {
 		return nil, 1, errors.New("the file is larger than 64 KiB")
 	}
-	// Editors and web pages introduce other line endings and no-break spaces.
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "").Replace(string(data))
+	text := textfile.UnixLines(string(data))
 	p := envParser{rest: text}
 	for p.rest != "" {
 		if err := p.statement(); err != nil {
-			return nil, 1 + strings.Count(text[:len(text)-len(p.rest)], "\n"), err
+			before := text[:len(text)-len(p.rest)]
+			wrongLine, _, _ := strings.Cut(text[strings.LastIndexByte(before, '\n')+1:], "\n")
+			return nil, 1 + strings.Count(before, "\n"), textfile.Explain(err, wrongLine)
 		}
 	}
 	return p.env, 0, nil
@@ -62,7 +74,7 @@ func (p *envParser) take(prefix string) (found bool) {
 	return found
 }
 
-func (p *envParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
+func (p *envParser) skipBlanks() { p.take(leadingBlanks.FindString(p.rest)) }
 
 // statement reads one assignment, or something that has no effect.
 func (p *envParser) statement() error {
@@ -96,6 +108,9 @@ func (p *envParser) statement() error {
 	if strings.ContainsAny(value, "\x00\n") || len(value) > maxEnv {
 		return errors.New("the value is too long, or contains a zero byte or a line break")
 	}
+	if !isPassword(m[1]) && !fileVariable.MatchString(m[1]) {
+		value = textfile.CleanIfPasted(value)
+	}
 	p.env = append(p.env, m[1]+"="+value)
 	return nil
 }
@@ -115,7 +130,8 @@ func (p *envParser) value() (string, error) {
 		}
 		c := p.rest[0]
 		length := 1
-		isBlank := c == ' ' || c == '\t'
+		r, _ := utf8.DecodeRuneInString(p.rest)
+		isBlank := c == '\t' || unicode.Is(unicode.Zs, r)
 		switch {
 		case c == quote:
 			quote = 0

@@ -242,6 +242,9 @@ func storeAccess(location, envFile string) (storeURL string, env []string, err e
 		if env, err = store.ReadEnv(envFile); err != nil {
 			return "", nil, exit.From(exit.Failed, err)
 		}
+		if err := store.CheckEnv(env); err != nil {
+			return "", nil, exit.From(exit.Failed, fmt.Errorf("%s: %w", envFile, err))
+		}
 	}
 	return storeURL, env, nil
 }

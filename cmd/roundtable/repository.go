@@ -77,6 +77,9 @@ func (f directRepository) repository() (worker.Repository, error) {
 	}
 	if f.envFile != "" {
 		env, err := store.ReadEnv(f.envFile)
+		if err == nil {
+			err = store.CheckEnv(env)
+		}
 		if err != nil {
 			return r, exit.From(exit.Usage, fmt.Errorf("--env-file: %w", err))
 		}

@@ -1,0 +1,42 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+
+	"roundtable/textfile"
+)
+
+// CheckEnvText names the line and the character, if a value in the text of a credentials file has a pasted character
+// such as a typographic quote, or is not UTF-8. A store would merely refuse such credentials. ReadEnv accepts them, so
+// that a member still starts, and reports syntax errors.
+func CheckEnvText(text string) error {
+	p := envParser{rest: textfile.UnixLines(text)}
+	lines := strings.Count(p.rest, "\n") + 1
+	for p.rest != "" && p.statement() == nil {
+		if len(p.env) == 0 {
+			continue
+		}
+		if err := CheckEnv(p.env[len(p.env)-1:]); err != nil {
+			return fmt.Errorf("line %d: %w", lines-strings.Count(p.rest, "\n"), err)
+		}
+	}
+	return nil
+}
+
+// CheckEnv is like CheckEnvText for the result of ReadEnv.
+func CheckEnv(env []string) error {
+	for _, pair := range env {
+		name, value, _ := strings.Cut(pair, "=")
+		check := textfile.CheckPasted
+		if isPassword(name) {
+			check = textfile.CheckUTF8
+		} else if fileVariable.MatchString(name) {
+			check = textfile.CheckPath
+		}
+		if err := check(value); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
