@@ -182,7 +182,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 		list = append(list, c)
 	}
 	if len(list) == 0 {
-		return nil, errors.New("it contains no certificate (PEM)")
+		return nil, textfile.Explain(errors.New("it contains no certificate (PEM)"), string(text))
 	}
 	return list, nil
 }
@@ -212,7 +212,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 		}
 		return nil, errors.New("it is not an ECDSA key on P-256")
 	}
-	return nil, errors.New("it contains no private key (PEM)")
+	return nil, textfile.Explain(errors.New("it contains no private key (PEM)"), string(text))
 }
 
 // splitHosts separates hosts into names and addresses, without duplicates. A member ID that is not a valid host name is

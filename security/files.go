@@ -110,6 +110,7 @@ func (f Files) read() (*credentials, error) {
 		}
 	}
 	if err != nil {
+		err = textfile.Explain(textfile.Explain(err, string(m.text[1])), string(m.text[2]))
 		return nil, fmt.Errorf("security: %s and %s: %w", f.Cert, f.Key, err)
 	}
 	m.pair = pair

@@ -132,7 +132,8 @@ func TestJobAdd(t *testing.T) {
 		{dir + "/A.toml", "", "", `"A" is not a valid name`, exit.Usage},
 		{dir + "/missing.toml", "", "", "no such file", exit.Failed},
 		{dir + " --name a", "", "", "is a directory", exit.Failed},
-		{file("latin.toml", "# caf\xe9"), "", "", "latin.toml is not UTF-8", exit.Failed},
+		{file("comment.toml", "# caf\xe9"), "", `{"id":"comment","toml":"# caf?"}`, added, exit.OK},
+		{file("latin.toml", "a = 'caf\xe9'"), "", "", "latin.toml:1:9: found the byte 0xE9, which is not UTF-8", exit.Failed},
 		{file("big.toml", strings.Repeat("#", maxJobFileSize+1)), "", "", "larger than 64 KiB", exit.Failed},
 	} {
 		f.bodies = nil

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +19,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/fsm"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/textfile"
 )
 
@@ -96,8 +99,14 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 		return "", exit.New(exit.Failed, fmt.Sprintf("%s is larger than %d KiB", name, maxJobFileSize>>10),
 			"is it the right file?")
 	}
-	if text, err = textfile.Decode(text); err != nil || !utf8.Valid(text) {
-		return "", exit.New(exit.Failed, name+" is not UTF-8 text, or is truncated", "save it as UTF-8")
+	if text, err = textfile.Decode(text); err != nil {
+		return "", exit.New(exit.Failed, name+": "+err.Error(), "is it the right file?")
+	}
+	if !utf8.Valid(text) { // that is harmless only in comments
+		if e, failed := errors.AsType[*tomlfile.Error](tomlfile.Unmarshal(text, new(map[string]any))); failed {
+			return "", exit.New(exit.Failed, e.In(name)+": "+e.Cause, e.Advice)
+		}
+		text = bytes.ToValidUTF8(text, []byte("?"))
 	}
 	if strings.TrimSpace(string(text)) == "" {
 		return "", exit.New(exit.Failed, name+" is empty", "a job needs an [action] or [worker] section")

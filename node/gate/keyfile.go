@@ -18,7 +18,7 @@ var keyLabels = []string{"private", "public", "key", "signature-provider", "priv
 // by "Private key:", or in signature-provider form, PUBLIC=KEY:PRIVATE. A public key must match the private key on its
 // line or, if there is none, another in the file. `#` starts a comment. Errors never contain any of the text.
 func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
-	text, err := textfile.Decode(text)
+	text, err := textfile.DecodeTidy(text)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 			case strings.HasPrefix(word, "PVT_BLS_") || strings.HasPrefix(word, "PUB_BLS_"):
 				return nil, fmt.Errorf("line %d: a finalizer key (BLS) belongs in a signature-provider line of the node's config template", number)
 			case err != nil:
-				return nil, fmt.Errorf("line %d: %w", number, err)
+				return nil, textfile.Explain(fmt.Errorf("line %d: %w", number, err), word)
 			case lineKey != nil:
 				return nil, fmt.Errorf("line %d: two private keys: put each on its own line", number)
 			}

@@ -45,7 +45,10 @@ func readToken(name string) (string, error) {
 	if err != nil {
 		return "", problem(ErrSource, "the file must contain only the token, and be readable by the user that runs roundtable", "the token").Because(err)
 	}
-	token := strings.TrimSpace(string(b))
+	token := textfile.CleanValue(string(b))
+	if err := textfile.CheckASCII(token); err != nil {
+		return "", problem(ErrSource, "the file must contain only the token, on one line", "%s holds no token", name).Because(err)
+	}
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return "", problem(ErrSource, "the file must contain only the token, on one line", "%s holds no token", name)
 	}

@@ -81,7 +81,8 @@ func parseRun(name string, text []byte) (runFile, error) {
 		return r, problem(ErrRunFile, hint, "%s: %s: %s", name, key, fmt.Sprintf(format, args...))
 	}
 	if r.Name != "" && CheckTag(r.Name) != nil {
-		return bad("name", "omit it, or use the folder's name", "%.80q is not a valid tag", r.Name)
+		return bad("name", "omit it, or use the folder's name", "%v",
+			textfile.Explain(fmt.Errorf("%.80q is not a valid tag", r.Name), r.Name))
 	}
 	if hint := checkArgs(r.Node.Args); hint != "" {
 		return bad("node.args", hint, "cannot be passed to a process")
@@ -99,7 +100,8 @@ func parseRun(name string, text []byte) (runFile, error) {
 		key := fmt.Sprintf("sidecar %d", i+1)
 		switch {
 		case !nameRE.MatchString(s.Name):
-			return bad(key, "a name is up to 32 letters, digits and . _ -", "%.40q is not a name", s.Name)
+			return bad(key, "a name is up to 32 letters, digits and . _ -", "%v",
+				textfile.Explain(fmt.Errorf("%.40q is not a name", s.Name), s.Name))
 		case names[s.Name]:
 			return bad(key, "each sidecar has its own name", "the name %s is used twice", s.Name)
 		case s.Binary == "" || strings.ContainsRune(s.Binary, 0):
@@ -111,7 +113,8 @@ func parseRun(name string, text []byte) (runFile, error) {
 		}
 		for k, v := range s.Env {
 			if !envRE.MatchString(k) || strings.ContainsRune(v, 0) {
-				return bad("sidecar "+s.Name+": env", "use only letters, digits and _ in variable names", "%.40q is not a valid variable", k)
+				return bad("sidecar "+s.Name+": env", "use only letters, digits and _ in variable names", "%v",
+					textfile.Explain(fmt.Errorf("%.40q is not a valid variable", k), k))
 			}
 		}
 	}
@@ -201,7 +204,8 @@ func resolvePath(root *os.Root, name, key, path string, executable bool) (string
 	info, err := stat(full)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", problem(ErrRunFile, "the path is relative to the version's folder; put the file there", "%s: %s = %q: no such file", name, key, path)
+		return "", problem(ErrRunFile, "the path is relative to the version's folder; put the file there",
+			"%s: %s = %q: %v", name, key, path, textfile.Explain(errors.New("no such file"), path))
 	case err != nil:
 		return "", problem(ErrRunFile, pathHint, "%s: %s = %q", name, key, path).Because(err)
 	case !info.Mode().IsRegular():

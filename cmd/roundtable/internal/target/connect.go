@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"roundtable/api/client"
@@ -43,7 +42,15 @@ func (p Profile) Connect(cfg client.Config, stdin io.Reader, now func() time.Tim
 	if err != nil {
 		return nil, err
 	}
-	cfg.Token = string(token)
+	cfg.Token = textfile.CleanIfPasted(string(token))
+	if err := textfile.CheckASCII(cfg.Token); err != nil {
+		return nil, exit.Usagef("a token starts with rt1_ and has only letters, digits and _", "the token is malformed: %v", err)
+	}
+	for _, server := range p.Servers {
+		if err := textfile.CheckLocation(server); err != nil {
+			return nil, exit.Usagef("", "the server's URL: %v", err)
+		}
+	}
 	if cfg.TLS, err = TLSConfig(p.CA); err != nil {
 		return nil, err
 	}
@@ -75,7 +82,7 @@ func TLSConfig(ca string) (*tls.Config, error) {
 	}
 	cfg.RootCAs = x509.NewCertPool()
 	if !cfg.RootCAs.AppendCertsFromPEM(text) {
-		return nil, exit.Usagef(CAHint, "%s contains no certificate", ca)
+		return nil, exit.Usagef(CAHint, "%v", textfile.Explain(fmt.Errorf("%s contains no certificate", ca), string(text)))
 	}
 	return cfg, nil
 }
@@ -144,7 +151,7 @@ func ReadToken(file string, in io.Reader) (Secret, error) {
 	if err == nil {
 		text, err = textfile.Decode(text)
 	}
-	token := strings.TrimSpace(string(text))
+	token := textfile.CleanValue(string(text))
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("cannot read the token: %w", err)

@@ -84,6 +84,7 @@ func readSigners(t table) (signers []fsm.Signer) {
 		}
 		file := files[min(i, len(files)-1)]
 		t.refusePrivateKey("key_file", file)
+		t.checkPathEnds("key_file", file)
 		if !strings.ContainsAny(file, "./") && tomlfile.ResemblesKey(file) {
 			t.fail("key_file", `name the file that holds the key, such as "claim.key"`, "looks like a key, not a file name")
 		}

@@ -156,6 +156,7 @@ func readPaths(t table, key string) []string {
 }
 
 func checkPath(t table, key, path string) {
+	t.checkPathEnds(key, path)
 	switch {
 	case path == "":
 		t.fail(key, "remove the empty string", "has an empty path")
