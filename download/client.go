@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,8 +80,11 @@ func New(cfg Config) *Client {
 		if c.AllowsRedirect != nil && !c.AllowsRedirect(req.URL) {
 			return errUnsafeRedirect
 		}
-		if Origin(req.URL) != c.Origin {
-			req.Header.Del("Authorization") // net/http would still send it to a subdomain or another port
+		// net/http would send the token to a subdomain or another port, but not to another spelling of the host.
+		req.Header.Del("Authorization")
+		isElsewhere := func(earlier *http.Request) bool { return Origin(earlier.URL) != c.Origin }
+		if !slices.ContainsFunc(via, isElsewhere) { // another server must not choose what the token is used for
+			c.authorize(req)
 		}
 		if first := via[0].URL; req.URL.User == nil && Origin(req.URL) == Origin(first) {
 			req.URL.User = first.User // net/http keeps it only if the redirect is relative
@@ -93,11 +97,22 @@ func New(cfg Config) *Client {
 	return c
 }
 
+// authorize adds the token to a request for the server that it belongs to.
+func (c *Client) authorize(req *http.Request) {
+	if c.Token != "" && Origin(req.URL) == c.Origin {
+		req.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+}
+
 // Close closes the connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Origin is the scheme, host and port of a URL.
-func Origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
+// Origin is the scheme, host and port of a URL. One server has several spellings, so the host is in lower case, and
+// the scheme's default port is omitted.
+func Origin(u *url.URL) string {
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), defaultPort)
+}
 
 // Shown returns a URL for display, without user, password, query and fragment, which may be secret.
 func Shown(s string) string { return urlmask.Label(s) }
@@ -122,9 +137,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	if r.Accept != "" {
 		req.Header.Set("Accept", r.Accept)
 	}
-	if c.Token != "" && Origin(r.URL) == c.Origin {
-		req.Header.Set("Authorization", "Bearer "+c.Token)
-	}
+	c.authorize(req)
 	resp, err := c.http.Do(req)
 	timer.Stop()
 	if err != nil {

@@ -3,6 +3,7 @@ package download
 import (
 	"errors"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 )
@@ -38,5 +39,32 @@ func TestALoginFollowsARedirectOnlyToItsOwnServer(t *testing.T) {
 	address := strings.Replace(s.URL, "://", "://user:secret@", 1) + "/latest"
 	if _, err := failedDownload(t, Config{Transport: transport}, address); err != nil {
 		t.Errorf("got %v, want the document", err)
+	}
+}
+
+func TestATokenFollowsARedirectToAnySpellingOfItsServer(t *testing.T) {
+	request := func(address string) *http.Request {
+		u, err := url.Parse(address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &http.Request{URL: u, Header: http.Header{}}
+	}
+	first := request("https://Git.Example:443/latest")
+	c := New(Config{Transport: new(http.Transport), Token: "secret", Origin: Origin(first.URL)})
+	defer c.Close()
+	for to, want := range map[string]string{
+		"https://git.example/file":      "Bearer secret",
+		"https://GIT.example:443/file":  "Bearer secret",
+		"https://git.example:8443/file": "",
+		"https://cdn.git.example/file":  "",
+	} {
+		next := request(to)
+		if err := c.http.CheckRedirect(next, []*http.Request{first}); err != nil {
+			t.Fatal(err)
+		}
+		if got := next.Header.Get("Authorization"); got != want {
+			t.Errorf("%s: got %q, want %q", to, got, want)
+		}
 	}
 }
