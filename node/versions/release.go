@@ -58,7 +58,8 @@ func (h *Home) release(
 	var usable []releaseAsset
 	for _, a := range r.Assets {
 		link := a.Browser
-		if c.Token != "" && strings.HasPrefix(a.URL, download.Origin(p.url)+"/") {
+		endpoint, parseErr := url.Parse(a.URL)
+		if c.Token != "" && parseErr == nil && download.Origin(endpoint) == download.Origin(p.url) {
 			link = a.URL
 			a.raw = true
 		}

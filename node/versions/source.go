@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -47,8 +48,15 @@ type location struct {
 
 const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://HOST/{tag}/nodeos-{arch}.deb, github.com/OWNER/REPO or https://HOST/api/v3/repos/OWNER/REPO; {tag}, {version}, {os} and {arch} are filled in"
 
-// archiveExtensions tell a file in a mirror's folder "repos" from a repository of a release API.
 var archiveExtensions = []string{".deb", ".zip", ".tar", ".tgz", ".gz", ".zst", ".xz"}
+
+// namesFile reports whether a source that ends with repos/FOLDER/NAME is a file on a mirror, and not a repository of a
+// release API. A repository is no archive, and has the same address for every version.
+func namesFile(source, folder, name, tag string) bool {
+	_, ending, _ := strings.CutLast(source, "/repos/")
+	hasVersion := strings.Contains(ending, "{tag}") || strings.Contains(ending, "{version}") || folder == tag
+	return hasVersion || slices.Contains(archiveExtensions, path.Ext(name))
+}
 
 func (h *Home) locate(source, tag string) (location, error) {
 	filled := expandPlaceholders(source, tag, h.cfg.OS, h.cfg.Arch)
@@ -77,7 +85,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 		}
 		return location{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
 	case "http", "https":
-		onGitHub := strings.TrimPrefix(u.Host, "www.") == "github.com"
+		onGitHub := strings.TrimPrefix(strings.ToLower(u.Hostname()), "www.") == "github.com"
 		namesRepository := n == 2 || (n == 3 && parts[2] == "releases")
 		switch {
 		case u.Host == "":
@@ -88,7 +96,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 				return bad("has no API")
 			}
 			return location{how: HowRelease, url: base, repo: parts[0] + "/" + parts[1]}, nil
-		case n >= 3 && parts[n-3] == "repos" && !slices.Contains(archiveExtensions, path.Ext(u.Path)):
+		case n >= 3 && parts[n-3] == "repos" && !namesFile(source, parts[n-2], parts[n-1], tag):
 			base := *u
 			base.Path = "/" + strings.Join(parts[:n-3], "/")
 			base.RawPath = ""
@@ -247,10 +255,20 @@ func (h *Home) checksumFiles(a Asset, siblings []releaseAsset, req Request) []As
 		return list
 	}
 	for _, n := range names {
-		u := *a.url
-		u.Path = path.Join(path.Dir(u.Path), n)
-		u.RawPath = ""
-		list = append(list, Asset{Name: n, How: a.How, url: &u})
+		list = append(list, Asset{Name: n, How: a.How, url: siblingURL(a.url, n)})
 	}
 	return list
+}
+
+// escapedFolder matches an escaped path up to its last slash, which may itself be escaped.
+var escapedFolder = regexp.MustCompile(`(?i)^.*(/|%2F)`)
+
+// siblingURL returns the URL of another file in the same folder. A server may tell %2F from a slash, as GitLab does, so
+// the folder keeps its spelling.
+func siblingURL(file *url.URL, name string) *url.URL {
+	u := *file
+	escapedName := (&url.URL{Path: name}).EscapedPath()
+	u.RawPath = path.Clean(escapedFolder.FindString(file.EscapedPath()) + escapedName)
+	u.Path, _ = url.PathUnescape(u.RawPath) // both parts are escaped correctly
+	return &u
 }

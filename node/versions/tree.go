@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -246,9 +247,9 @@ func (t *tree) file(name string, e entry) (err error) {
 	}
 	to := io.Discard
 	if t.root != nil {
-		f, err := t.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-		if err != nil {
-			return err
+		f, openErr := t.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+		if openErr != nil {
+			return openErr
 		}
 		defer func() {
 			if err == nil {
@@ -257,7 +258,7 @@ func (t *tree) file(name string, e entry) (err error) {
 			if err == nil {
 				err = f.Sync()
 			}
-			_ = f.Close()
+			err = cmp.Or(err, f.Close())
 			t.step("unpack a file")
 		}()
 		to = f
