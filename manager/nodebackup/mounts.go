@@ -54,8 +54,9 @@ func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
 // chainFolders returns the folders that must be present for the node to start safely.
 func (s *starter) chainFolders() []string {
 	dirs := s.paths.Dirs()
-	return slices.DeleteFunc(append(dirs.Monitored(), dirs.RetainedBlocks), func(dir string) bool {
-		return dir == dirs.Data || dir == dirs.Snapshots
+	retainedHistory := nodedirs.StoresOf(dirs)["state-history-retained-dir"]
+	return slices.DeleteFunc(append(dirs.Monitored(), dirs.RetainedBlocks, retainedHistory), func(dir string) bool {
+		return dir == "" || dir == dirs.Data || dir == dirs.Snapshots
 	})
 }
 

@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"os"
@@ -227,5 +228,28 @@ func TestALinkToAnEmptyFolderGivesNoDataUp(t *testing.T) {
 	s.cfg().Node.GiveUpDirs = []string{old}
 	if got := s.missingMountReason(); got != "" {
 		t.Errorf("once it is given up: got %q, want no objection", got)
+	}
+}
+
+func TestTheNodeWaitsForTheDiskOfEachLog(t *testing.T) {
+	for _, option := range []string{"blocks-retained-dir", "state-history-dir", "state-history-retained-dir"} {
+		var c config.Config
+		c.Manager.Home = t.TempDir()
+		c.Node.ConfigDir = t.TempDir()
+		c.Node.DataDir = t.TempDir()
+		cfg := func() *config.Config { return &c }
+		s := &starter{cfg: cfg, paths: nodedata.Paths{Config: cfg}, log: slog.New(slog.DiscardHandler)}
+		mountPoint := nodedirs.Resolve(t.TempDir())
+		folder := filepath.Join(mountPoint, "logs")
+		files.Write(t, filepath.Join(c.Node.ConfigDir, "config.ini"),
+			"plugin = eosio::state_history_plugin\n"+option+" = "+folder+"\n")
+		record, err := json.Marshal(mountRecord{folder: {Real: folder, Mount: mountPoint}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		files.Write(t, s.mountsPath(), record)
+		if s.checkMounts() == nil {
+			t.Errorf("the node starts without the disk of %s", option)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"roundtable/internal/lib/fsutil"
 )
@@ -82,7 +83,39 @@ func (s Stores) MovesTo(next Stores) []Move {
 			moves = append(moves, Move{Option: kind.option, What: kind.what, From: from, To: to, Assumed: !seen})
 		}
 	}
+	movesBlocks := slices.ContainsFunc(moves, func(m Move) bool { return m.Option == "blocks-dir" })
+	if !movesBlocks && s.leavesForkDB(next) {
+		forkDB := Move{Option: "blocks-dir", What: "fork database", From: s["blocks-dir"], To: next["blocks-dir"]}
+		moves = slices.Insert(moves, 0, forkDB)
+	}
 	return moves
+}
+
+var forkDBKind = storeKind{subfolder: "reversible", files: regexp.MustCompile(`^fork_db\.dat$`)}
+
+// leavesForkDB reports whether a node with the folders next would miss the fork database, without which nodeos refuses
+// its state. A node that keeps no block log has nothing else in blocks-dir. The file exists only while nodeos is
+// stopped, so its folder counts too.
+func (s Stores) leavesForkDB(next Stores) bool {
+	from := s["blocks-dir"]
+	to := next["blocks-dir"]
+	if from == "" || to == "" || fsutil.SamePath(from, to) {
+		return false
+	}
+	if !slices.Contains(s.WithData(), "state-dir") && !slices.Contains(next.WithData(), "state-dir") {
+		return false
+	}
+	if arrived, _ := forkDBKind.isIn(to); arrived {
+		return false
+	}
+	if left, _ := forkDBKind.isIn(from); left {
+		return true
+	}
+	hasFolder := func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, forkDBKind.subfolder))
+		return err == nil
+	}
+	return hasFolder(from) && !hasFolder(to) && !slices.Contains(next.WithData(), "blocks-dir")
 }
 
 // isIn reports whether a folder has a file of this kind that is not empty.
