@@ -37,7 +37,7 @@ func newGenesis(t *testing.T) string {
 // TestWithSimnodeos runs the whole package against the real simnodeos binary: configuration, start, log, API, pause, SIGKILL, replay, stop.
 func TestWithSimnodeos(t *testing.T) {
 	bin := buildSim(t)
-	version := must[Version](t)(ReadVersion(t.Context(), bin))
+	version := must[Version](t)(ReadVersion(t.Context(), Program{Path: bin}))
 	if version.Major != 1 {
 		t.Error(version)
 	}

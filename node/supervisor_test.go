@@ -589,10 +589,10 @@ func TestLockNoticesAReusedPid(t *testing.T) {
 
 func TestReadVersion(t *testing.T) {
 	t.Setenv("NODE_TEST_ROLE", "nodeos")
-	if v := must[Version](t)(ReadVersion(t.Context(), os.Args[0])); v.String() != "v1.2.2" || len(v.Commit) != 40 {
+	if v := must[Version](t)(ReadVersion(t.Context(), Program{Path: os.Args[0]})); v.String() != "v1.2.2" || len(v.Commit) != 40 {
 		t.Error(v)
 	}
-	if _, err := ReadVersion(t.Context(), "/nonexistent/nodeos"); err == nil {
+	if _, err := ReadVersion(t.Context(), Program{Path: "/nonexistent/nodeos"}); err == nil {
 		t.Error("no such program")
 	}
 }
@@ -617,7 +617,7 @@ func TestReadVersionWaitsForNobodyElse(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		begun := time.Now()
-		v, err := ReadVersion(ctx, path)
+		v, err := ReadVersion(ctx, Program{Path: path})
 		if took := time.Since(begun); took > 20*time.Second {
 			t.Errorf("%s: it returned after %s", name, took)
 		}

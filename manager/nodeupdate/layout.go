@@ -2,6 +2,7 @@ package nodeupdate
 
 import (
 	"context"
+	"os"
 
 	"roundtable/node"
 	"roundtable/node/versions"
@@ -10,15 +11,17 @@ import (
 // LayOut creates what a home needs to run nodeos versions: versions/genesis, and the `current` symlink that points to
 // it. Existing entries are kept. A manager with a node also calls it at each start.
 func LayOut(home string) error {
-	_, err := layOut(home, nil)
+	_, err := layOut(home, nil, os.Environ)
 	return err
 }
 
-func layOut(home string, reserved func(dir string) uint64) (*versions.Home, error) {
-	v, err := versions.Open(versions.Config{Dir: home, Reserved: reserved, Version: func(ctx context.Context, path string) (string, error) {
-		v, err := node.ReadVersion(ctx, path)
+// layOut opens a home's versions. env returns nodeos' environment, without which a binary may not find its libraries.
+func layOut(home string, reserved func(dir string) uint64, env func() []string) (*versions.Home, error) {
+	readVersion := func(ctx context.Context, path string) (string, error) {
+		v, err := node.ReadVersion(ctx, node.Program{Path: path, Env: env()})
 		return v.String(), err
-	}})
+	}
+	v, err := versions.Open(versions.Config{Dir: home, Reserved: reserved, Version: readVersion})
 	if err == nil {
 		err = v.Ensure()
 	}

@@ -30,9 +30,15 @@ const (
 
 // formatTestResult is the result of a state compatibility test between two versions.
 type formatTestResult struct {
-	from, to string
-	toFile   string // checksum of the new version's program
-	result   stateCompatibility
+	tested versionPair
+	result stateCompatibility
+}
+
+// versionPair identifies two versions. A package upgrade changes a program and keeps its tag, so checksums count too.
+type versionPair struct {
+	from, to         string
+	fromFile, toFile string // checksums of the files that start them
+	runningExe       string // checksum of the node's executable, which may be behind a wrapper script
 }
 
 // compatibilityOf tests a version's compatibility with the node's state. The last result is cached, so that a switch
@@ -44,8 +50,11 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 			logkey.Err, errProgramReplaced)
 		return compatibilityUnknown
 	}
-	toFile := u.checksumOf(tag)
-	if t := u.lastFormatTest.Load(); t != nil && t.from == from && t.to == tag && t.toFile == toFile {
+	pair := versionPair{
+		from: from, to: tag, fromFile: u.checksumOf(from), toFile: u.checksumOf(tag),
+		runningExe: u.checksums.Of(u.stability.exePath()),
+	}
+	if t := u.lastFormatTest.Load(); t != nil && t.tested == pair {
 		return t.result
 	}
 	result, err := u.tryFormats(ctx, from, tag)
@@ -55,7 +64,7 @@ func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatib
 	if err != nil {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	u.lastFormatTest.Store(&formatTestResult{from, tag, toFile, result})
+	u.lastFormatTest.Store(&formatTestResult{pair, result})
 	return result
 }
 

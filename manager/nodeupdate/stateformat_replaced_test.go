@@ -42,3 +42,29 @@ func TestTheStateTestUsesTheAdoptedProgram(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestTheStateTestIsRepeatedAfterTheNodeRestartedWithAnotherProgram(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	old := `exec "` + r.Bin + `" --sim-calibration 10ms "$@"`
+	r.VersionFolder("genesis", old, "")
+	r.VersionFolder("v2", old+" --sim-build other", "")
+	r.Up()
+	if got := r.home.compatibilityOf(t.Context(), "v2"); got != incompatible {
+		t.Fatalf("got %q, want %q", got, incompatible)
+	}
+	stale := &formatTestResult{r.home.lastFormatTest.Load().tested, compatibleBothWays}
+	r.home.lastFormatTest.Store(stale)
+
+	r.VersionFolder("genesis", old+" # another package", "")
+	if err := r.Supervisor.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Supervisor.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.Until("the new program counts as the running one", func() bool { return !r.home.wasReplaced("genesis") })
+	if got := r.home.compatibilityOf(t.Context(), "v2"); got != incompatible {
+		t.Errorf("got %q, want %q", got, incompatible)
+	}
+}

@@ -138,7 +138,8 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	u.finalizers.Store(new([]string))                                  // a nil slice, as in the state, not an empty one
 	_, linkErr := os.Lstat(filepath.Join(c.Manager.Home, currentLink)) // before layOut recreates it
 	var err error
-	if u.versions, err = layOut(c.Manager.Home, u.reserved); err != nil {
+	env := func() []string { return u.formatProgram(version{}).Env }
+	if u.versions, err = layOut(c.Manager.Home, u.reserved, env); err != nil {
 		return nil, err
 	}
 	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsFolder)); err != nil {

@@ -151,8 +151,8 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.nodePreview.Program
 	name := p.Path
-	// ReadVersion fails for builds that have no version or need node.env, so rely on the dry runs.
-	version, versionErr := node.ReadVersion(ctx, p.Path)
+	// ReadVersion fails for builds that have no version, so rely on the dry runs.
+	version, versionErr := node.ReadVersion(ctx, p)
 	if versionErr == nil {
 		name += " " + version.String()
 	}
