@@ -15,6 +15,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 )
 
 // Allow transfers ownership of a folder to the owner of a home, and makes it writable in the sandbox of the home's
@@ -129,7 +130,7 @@ func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 			return &Problem{at + " does not belong to root", "choose a folder whose parent folders belong to root"}
 		}
 		if owner == 0 && !onlyRootWrites(info) && !os.SameFile(info, existing) { // and so could any other writer
-			return &Problem{"other users may write to " + at, "chmod go-w " + shellQuoted(at) + ", or choose another folder"}
+			return &Problem{"other users may write to " + at, "chmod go-w " + hint.Quote(at) + ", or choose another folder"}
 		}
 		return nil
 	}); err != nil || owner != 0 {

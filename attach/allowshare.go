@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 )
 
 // uidMismatchError explains how to fix a folder that the service's user does not own.
@@ -21,14 +22,14 @@ func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem
 		return &Problem{text, fmt.Sprintf("change the service's user to that UID, and repeat this command. "+
 			"If it has folders outside its home, add them to the chown command:\n"+
 			"  systemctl stop %[1]s && usermod -u %[2]d %[3]s && chown -hR --from=%[4]d %[2]d %[5]s && systemctl start %[1]s",
-			name.Service(), f.owner, name.User(), f.service, shellQuoted(f.home+"/"))}
+			name.Service(), f.owner, name.User(), f.service, hint.Quote(f.home+"/"))}
 	}
 	remedy := fmt.Sprintf("this host's service cannot use that UID. Choose another folder; or let the share map all "+
 		"hosts to that UID (NFS: all_squash,anonuid=%d), and repeat this command", f.owner)
 	if f.service != 0 {
 		remedy += fmt.Sprintf(".\nOr make this host's UID the folder's owner. "+
 			"The other hosts then cannot use it until you run this command on them and follow its hint:\n"+
-			"  chown -hR --from=%d %d %s", f.owner, f.service, shellQuoted(f.dir+"/"))
+			"  chown -hR --from=%d %d %s", f.owner, f.service, hint.Quote(f.dir+"/"))
 	}
 	return &Problem{text, remedy}
 }

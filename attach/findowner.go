@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/running"
 )
 
@@ -72,55 +71,9 @@ func (s *System) isWrapper(pid int) bool {
 	return err == nil && slices.Contains(wrappers, filepath.Base(strings.TrimSuffix(program, " (deleted)")))
 }
 
-// relativePath matches a word of a command line that may be a relative path, with its leading space.
-var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
-
-// changeOfFolder matches a command that changes the folder. It captures that folder if it is a plain relative path.
-var changeOfFolder = regexp.MustCompile(`(?:^|[\s;&|({'"])(?:cd|pushd|env\s+-C|--chdir)` +
-	`(?:[\s=]+([\w.][\w.+@/-]*)|[\s=;&]|$)`)
-
-// withAbsolutePaths makes the relative paths in a command line absolute. The operator means them relative to the
-// current directory, but the command will run in the node's directory. Paths after a cd are relative to its folder, and
-// stay as they are.
-func withAbsolutePaths(line string) string {
-	change := changeOfFolder.FindStringSubmatchIndex(line)
-	if change == nil {
-		return withAbsoluteWords(line)
-	}
-	before := withAbsoluteWords(line[:change[0]])
-	from := change[2]
-	to := change[3]
-	if from < 0 {
-		return before + line[change[0]:]
-	}
-	return before + line[change[0]:from] + absoluteWord(line[from:to]) + line[to:]
-}
-
-func withAbsoluteWords(line string) string {
-	return relativePath.ReplaceAllStringFunc(line, func(match string) string {
-		word := strings.TrimSpace(match)
-		if !strings.Contains(word, "/") && !strings.HasSuffix(word, ".sh") {
-			return match
-		}
-		return strings.TrimSuffix(match, word) + absoluteWord(word)
-	})
-}
-
-// absoluteWord returns a path's absolute form for the shell, or the word itself if there is no such file.
-func absoluteWord(word string) string {
-	absolute, err := userpath.Abs(word)
-	if _, statErr := os.Stat(word); err != nil || statErr != nil {
-		return word
-	}
-	if strings.ContainsAny(absolute, " \t\n'\"\\$`&;|<>()*?[#") {
-		return shellQuoted(absolute)
-	}
-	return absolute
-}
-
 // owner uses a node's control group to determine what started it.
 func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
-	hint := commandsHint
+	advice := commandsHint
 	switch {
 	case start != "":
 		return Owner{Start: start, Stop: stop}, nil
@@ -128,7 +81,7 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 		return Owner{Unit: n.Unit}, nil
 	case c != nil && c.HostConfig.AutoRemove:
 		return Owner{}, &Problem{
-			"the container " + c.Name + " is removed when it stops (--rm): it could not be restarted", hint,
+			"the container " + c.Name + " is removed when it stops (--rm): it could not be restarted", advice,
 		}
 	case c != nil:
 		return Owner{Container: n.Container, Name: c.name(), Engine: n.Engine, Restart: c.restartPolicy()}, nil
@@ -145,10 +98,10 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			continue
 		}
 		if _, err := os.Stat(scripts[1]); err == nil {
-			hint = fmt.Sprintf("specify the commands that start and stop it, which run as its user; for example: "+
-				"--start-command %s --stop-command %s", shellQuoted(scripts[0]), shellQuoted(scripts[1]))
+			advice = fmt.Sprintf("specify the commands that start and stop it, which run as its user; for example: "+
+				"--start-command %s --stop-command %s", hint.Quote(scripts[0]), hint.Quote(scripts[1]))
 			break
 		}
 	}
-	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was not started by a unit or a container", n.PID), hint}
+	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was not started by a unit or a container", n.PID), advice}
 }

@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/running"
 )
 
@@ -129,7 +130,7 @@ func (s *System) ownLinkedHome(ctx context.Context, home string) error {
 			fmt.Sprintf("%s is a link to %s, which belongs to %s, but %s runs as %s",
 				home, target, describeUID(int(owner)), name.Unit(), describeUID(user.uid)),
 			fmt.Sprintf("if that folder is only for this home, run chown -R %d:%d %s, and repeat this command",
-				user.uid, user.gid, shellQuoted(target)),
+				user.uid, user.gid, hint.Quote(target)),
 		}
 	}
 	return errors.Join(os.Chmod(target, 0o700), os.Chown(target, user.uid, user.gid))

@@ -15,6 +15,7 @@ import (
 	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 )
 
@@ -160,20 +161,20 @@ func (p *Plan) trialScript(dir string, command []string) string {
 		for _, path := range paths {
 			if _, err := os.Stat(path); err == nil {
 				fmt.Fprintf(&b, "test %s %s || { echo %s; exit 1; }\n",
-					flag, shellQuoted(path), shellQuoted("error: cannot "+verb+" "+path))
+					flag, hint.Quote(path), hint.Quote("error: cannot "+verb+" "+path))
 			}
 		}
 	}
 	test("-w", "write to", p.unit.writes)
 	test("-r", "read", p.unit.reads)
 	for name, value := range p.Env {
-		fmt.Fprintf(&b, "export %s\n", shellQuoted(name+"="+value))
+		fmt.Fprintf(&b, "export %s\n", hint.Quote(name+"="+value))
 	}
 	// The unit's EnvironmentFile may have the manager's token.
 	b.WriteString(`for name in $(env | sed -n 's/^\(ROUNDTABLE_[A-Za-z0-9_]*\)=.*/\1/p'); do unset "$name"; done` + "\n")
-	fmt.Fprintf(&b, "cd %s && exec", shellQuoted(dir))
+	fmt.Fprintf(&b, "cd %s && exec", hint.Quote(dir))
 	for _, arg := range command {
-		b.WriteString(" " + shellQuoted(arg))
+		b.WriteString(" " + hint.Quote(arg))
 	}
 	return b.String() + "\n"
 }

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/coreos/go-systemd/v22/unit"
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodeargs"
@@ -201,19 +201,8 @@ func (v service) mountUnits() (units []string) {
 		if point == "" || point == "/" {
 			continue
 		}
-		var name strings.Builder
-		for i, c := range []byte(point[1:]) { // as systemd-escape --path does
-			switch {
-			case c == '/':
-				name.WriteByte('-')
-			case c < utf8.RuneSelf && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c))), c == '_', c == ':', c == '.' && i > 0:
-				name.WriteByte(c)
-			default:
-				fmt.Fprintf(&name, `\x%02x`, c)
-			}
-		}
-		if unit := name.String() + ".mount"; !slices.Contains(units, unit) {
-			units = append(units, unit)
+		if name := unit.UnitNamePathEscape(point) + ".mount"; !slices.Contains(units, name) {
+			units = append(units, name)
 		}
 	}
 	return units

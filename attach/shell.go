@@ -13,9 +13,11 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/attach/internal/shell"
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/hint"
 )
 
 // An operator's command line runs as root only if it has to, and never if root would then execute a program that
@@ -29,8 +31,6 @@ var (
 	rootTool = regexp.MustCompile(`(?m)(^|[\s;&|(/])(runuser|su|sudo|doas|setpriv|gosu|su-exec|chpst|setuidgid|` +
 		`daemonize|start-stop-daemon|systemctl|systemd-run|service|rc-service|supervisorctl|monit|sv|s6-svc|` +
 		`docker|docker-compose|podman|lxc|machinectl|chroot|nsenter)\s`)
-	redirection = regexp.MustCompile(`>>?\s*([^\s&;|]+)`)
-	commandEnd  = regexp.MustCompile("[;&|()`\n]")
 )
 
 // shellCommand is one of the operator's command lines.
@@ -50,7 +50,11 @@ func (r *Record) runsAsRoot(c shellCommand) bool {
 	if r.Manager.UID == 0 {
 		return true
 	}
-	return !r.untrusted && r.userWritableFile(c) == "" && (!c.forNode || needsRoot(c.line, c.dir))
+	file, err := r.userWritableFile(c.line, c.dir)
+	if r.untrusted || file != "" || err != nil {
+		return false
+	}
+	return !c.forNode || needsRoot(c.line, c.dir)
 }
 
 // checkCommands refuses a command line that works neither as root nor as the node's user.
@@ -59,15 +63,17 @@ func (r *Record) checkCommands() error {
 		r.nodeCommand(r.Owner.Start), r.nodeCommand(r.Owner.Stop),
 		r.managerCommand(r.Manager.Start), r.managerCommand(r.Manager.Stop),
 	} {
+		fix := "correct the command; after an attach, it is stored in " + filepath.Join(r.Home, RecordName)
+		file, err := r.userWritableFile(c.line, c.dir)
+		if err != nil {
+			return &Problem{fmt.Sprintf("`%s` is not valid shell: %v", c.line, err), fix}
+		}
 		if program := c.missingProgram(); program != "" {
-			return &Problem{
-				fmt.Sprintf("`%s` cannot run: %s does not exist", c.line, program),
-				"correct the command; after an attach, it is stored in " + filepath.Join(r.Home, RecordName),
-			}
+			return &Problem{fmt.Sprintf("`%s` cannot run: %s does not exist", c.line, program), fix}
 		}
 		if os.Geteuid() == 0 && !r.runsAsRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
-				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.userWritableFile(c)),
+				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, file),
 				"specify a command that works as user " + userName(r.Manager.UID) +
 					", or move that file to a folder that root owns",
 			}
@@ -78,15 +84,39 @@ func (r *Record) checkCommands() error {
 
 // missingProgram returns the path at the start of a command line, if that file does not exist.
 func (c shellCommand) missingProgram() string {
-	first, _, _ := strings.Cut(strings.TrimSpace(c.line), " ")
-	if !strings.Contains(first, "/") || pathWord.FindString(first) != first {
+	words := firstWords(c.line)
+	if len(words) == 0 {
 		return ""
 	}
-	path := nodedirs.Under(c.dir, first)
+	first := words[0]
+	if !strings.Contains(first.Text, "/") || first.Expands || strings.ContainsAny(first.Text, patternCharacters) {
+		return ""
+	}
+	path := nodedirs.Under(c.dir, first.Text)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return ""
 	}
 	return path
+}
+
+// patternCharacters let a shell replace a word with a home folder or with the names of files.
+const patternCharacters = "~*?[{"
+
+// firstWords returns the words of the command that a line begins with, if it begins with a program.
+func firstWords(line string) []shell.Word {
+	script, err := shell.Parse(line)
+	if err != nil {
+		return nil
+	}
+	commands := script.Commands()
+	if len(commands) == 0 || len(commands[0].Words) == 0 {
+		return nil
+	}
+	words := commands[0].Words
+	if strings.TrimSpace(line[:words[0].From]) != "" {
+		return nil
+	}
+	return words
 }
 
 // describeUser names the user that a command runs as, if that is not the caller.
@@ -104,13 +134,11 @@ func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 		ctx, line = child.WithUser(ctx, as), loginEnv(m.UID)+withoutSwitchTo(m.UID, line)
 	}
 	if c.dir != "" {
-		line = "cd " + shellQuoted(c.dir) + " || cd /; " + line
+		line = "cd " + hint.Quote(c.dir) + " || cd /; " + line
 	}
 	_, err := s.Run(ctx, "/bin/sh", "-c", line)
 	return err
 }
-
-func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // loginEnv returns the shell command that sets a user's login variables. nodeos finds its default folders through HOME.
 func loginEnv(uid int) string {
@@ -118,28 +146,50 @@ func loginEnv(uid int) string {
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
+	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", hint.Quote(account.HomeDir), hint.Quote(account.Username))
 }
 
 // withoutSwitchTo strips a leading su, sudo or runuser that switches to uid, because that user could not make the
 // switch. It keeps one with an option that would change how the command runs.
 func withoutSwitchTo(uid int, line string) string {
-	name := regexp.QuoteMeta(userName(uid))
-	const needless = `(?:-[EHn]+\s+)*(?:--\s+)?`
-	line = regexp.MustCompile(`^\s*(?:runuser|sudo)\s+-u\s+`+name+`\s+`+needless+`([^-\s])`).ReplaceAllString(line, "$1")
-	return regexp.MustCompile(`^\s*(su|runuser)\s+(-l?\s+)?`+name+`\s+-c\s+`).ReplaceAllLiteralString(line, `/bin/sh -c `)
+	words := firstWords(line)
+	texts := shell.Texts(words)
+	name := userName(uid)
+	beginsWith := func(prefix ...string) bool {
+		return len(texts) > len(prefix) && slices.Equal(texts[:len(prefix)], prefix)
+	}
+	for _, program := range []string{"su", "runuser"} {
+		if beginsWith(program, name, "-c") {
+			return "/bin/sh -c " + line[words[3].From:]
+		}
+		if beginsWith(program, "-", name, "-c") || beginsWith(program, "-l", name, "-c") {
+			return "/bin/sh -c " + line[words[4].From:]
+		}
+	}
+	if !beginsWith("sudo", "-u", name) && !beginsWith("runuser", "-u", name) {
+		return line
+	}
+	for _, w := range words[3:] {
+		if !strings.HasPrefix(w.Text, "-") {
+			return line[w.From:]
+		}
+		if isNeedless := strings.Trim(w.Text, "-EHn") == ""; !isNeedless {
+			break
+		}
+	}
+	return line
 }
 
 // needsRoot reports whether a command line, or a root-owned script that it names, calls a tool that needs root.
 func needsRoot(line, dir string) bool {
 	const maxDepth = 3
-	var search func(text string, depth int) bool
-	search = func(text string, depth int) bool {
-		text = shellComment.ReplaceAllString(text, "")
-		if rootTool.MatchString(text) {
+	var search func(source string, depth int) bool
+	search = func(source string, depth int) bool {
+		if callsRootTool(source) {
 			return true
 		}
-		return depth < maxDepth && slices.ContainsFunc(pathWord.FindAllString(text, -1), func(word string) bool {
+		text, _ := shell.Text(source) // a file that is not shell is searched as it is
+		return depth < maxDepth && slices.ContainsFunc(pathWords(text), func(word string) bool {
 			path := nodedirs.Under(dir, word)
 			script, ok := readScript(path)
 			return ok && rootControls(path) && search(script, depth+1)
@@ -148,39 +198,88 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// userWritableFile returns a file that a non-root user can modify and that the command line would execute, read
-// instructions from, or overwrite with the caller's privileges. It returns "" if it finds none.
-func (r *Record) userWritableFile(c shellCommand) string {
-	dir := c.dir
-	for _, command := range commandEnd.Split(c.line, -1) {
-		command = strings.TrimSpace(command)
-		words := shellWords(command)
-		if len(words) == 2 && words[0] == "cd" {
-			dir = nodedirs.Under(dir, words[1])
-			continue
+// callsRootTool reports whether a script matches rootTool outside its comments. A quoted word is taken for a value,
+// unless it is a program or a script.
+func callsRootTool(source string) bool {
+	script, err := shell.Parse(source)
+	if err != nil {
+		return rootTool.MatchString(shell.PlainText(source))
+	}
+	for _, c := range script.Commands() {
+		if len(c.Words) > 0 && rootTool.MatchString(c.Words[0].Text+" ") {
+			return true
 		}
-		var used []string
-		for _, m := range redirection.FindAllStringSubmatch(command, -1) {
-			if target := strings.Trim(m[1], `'"`); !strings.HasPrefix(target, "/dev/") {
-				used = append(used, target)
-			}
+		if slices.ContainsFunc(shell.Texts(c.Scripts()), callsRootTool) {
+			return true
 		}
-		if !r.switchesToUser(command) {
-			used = append(used, executedFiles(words, dir, rootTool.MatchString(command))...)
+	}
+	return rootTool.MatchString(script.String())
+}
+
+// userWritableFile returns a file that a non-root user can modify and that a command line would execute, read
+// instructions from, or overwrite with the caller's privileges. It returns "" if it finds none, and an error if the
+// line cannot be parsed.
+func (r *Record) userWritableFile(line, dir string) (string, error) {
+	script, err := shell.Parse(line)
+	if err != nil {
+		return "", err
+	}
+	for _, c := range script.Commands() {
+		words := shell.Texts(c.Words)
+		used := slices.DeleteFunc(shell.Texts(c.Writes), func(file string) bool { return strings.HasPrefix(file, "/dev/") })
+		keepsUser := len(c.Assignments) > 0 || !r.switchesToUser(words)
+		if keepsUser {
+			isTool := rootTool.MatchString(strings.Join(words, " ") + " ")
+			used = append(used, executedFiles(possibleFiles(c), dir, isTool)...)
 		}
 		for _, file := range used {
 			if path := nodedirs.Under(dir, file); !rootControls(path) {
-				return path
+				return path, nil
+			}
+		}
+		if len(words) == 2 && words[0] == "cd" {
+			dir = nodedirs.Under(dir, words[1])
+		}
+		if !keepsUser {
+			continue
+		}
+		for _, inner := range c.Scripts() {
+			if file, err := r.userWritableFile(inner.Text, dir); file != "" || err != nil {
+				return file, err
 			}
 		}
 	}
-	return ""
+	return "", nil
+}
+
+// possibleFiles returns the words and inputs of a command. Any program may run an argument as a command line, so it
+// appends the words within each.
+func possibleFiles(c shell.Command) []string {
+	words := shell.Texts(slices.Concat(c.Words, c.Reads))
+	for _, argument := range slices.Concat(c.Words, c.Documents) {
+		script, err := shell.Parse(argument.Text)
+		if err != nil { // so no shell can run it
+			continue
+		}
+		for _, inner := range script.Commands() {
+			if len(inner.Words) > 0 && inner.Words[0].Text != argument.Text {
+				words = append(words, shell.Texts(slices.Concat(inner.Words, inner.Reads, inner.Writes))...)
+			}
+		}
+	}
+	return words
 }
 
 // switchesToUser reports whether a command runs its arguments as the manager's user.
-func (r *Record) switchesToUser(command string) bool {
-	user := regexp.QuoteMeta(userName(r.Manager.UID)) + "|" + strconv.Itoa(r.Manager.UID)
-	return userSwitch.MatchString(command) && regexp.MustCompile(`[\s=](`+user+`)([\s:]|$)`).MatchString(command)
+func (r *Record) switchesToUser(words []string) bool {
+	namesUser := func(word string) bool {
+		if _, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(word, "-") {
+			word = value
+		}
+		user, _, _ := strings.Cut(word, ":")
+		return user == userName(r.Manager.UID) || user == strconv.Itoa(r.Manager.UID)
+	}
+	return userSwitch.MatchString(strings.Join(words, " ")) && slices.ContainsFunc(words, namesUser)
 }
 
 // executedFiles returns the words of a command that name a program. If the command matches rootTool, any file counts,
@@ -199,21 +298,6 @@ func executedFiles(words []string, dir string, isTool bool) (files []string) {
 		}
 	}
 	return files
-}
-
-var shellWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|([^\s'"]+)`)
-
-// shellWords splits a command into words, and appends the words inside quoted arguments, as in sh -c 'exec ./start'.
-func shellWords(command string) (words []string) {
-	var inner []string
-	for _, m := range shellWord.FindAllStringSubmatch(command, -1) {
-		word := m[1] + m[2] + m[3]
-		words = append(words, word)
-		if strings.Contains(word, " ") && words[0] != "cd" {
-			inner = append(inner, strings.Fields(word)...)
-		}
-	}
-	return append(words, inner...)
 }
 
 func isInterpreter(word string) bool {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/attach/internal/shell"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/hint"
 )
@@ -16,11 +17,8 @@ import (
 // meaning is plain, and never refuses a line for a part that it does not understand.
 
 var (
-	// plainCommand matches the first command of a line, if it has no variables, substitutions, groups or fallback.
-	plainCommand = regexp.MustCompile(`^\s*((?:'[^']*'|"[^"$\x60\\]*"|[<>]&|&>|[^'"$\x60\\;&|(){}#\n])+)(&&|[;&\n]|\|[^|]|$)`)
-	assignment   = regexp.MustCompile(`^\w+=`)
-	plainName    = regexp.MustCompile(`^\w[\w.+-]*$`)
-	plainFolder  = regexp.MustCompile(`^[\w./][^*?\[]*$`)
+	plainName   = regexp.MustCompile(`^\w[\w.+-]*$`)
+	plainFolder = regexp.MustCompile(`^[\w./][^*?\[]*$`)
 	// switchedUser captures the user that a command switches to.
 	switchedUser = regexp.MustCompile(`^(?:\S*/)?(?:(?:sudo|doas|runuser)(?:\s+-[a-zA-Z]+)*?\s+-[a-zA-Z]*u|` +
 		`(?:su|runuser)(?:\s+-l?)?|gosu|su-exec|setuidgid)\s+(\w[\w.-]*)\s`)
@@ -39,18 +37,18 @@ func (s *System) checkCommandStarts(ctx context.Context, r *Record) error {
 			return err
 		}
 	}
+	script, err := shell.Parse(c.line)
+	if err != nil {
+		return &Problem{"its start command is not valid shell: " + err.Error(), fix}
+	}
 	check := commandCheck{system: s, r: r, dir: c.dir, asRoot: r.runsAsRoot(c), hint: fix}
-	for rest := c.line; ; {
-		m := plainCommand.FindStringSubmatch(rest)
-		if m == nil {
-			return nil
-		}
-		understood, err := check.next(ctx, strings.TrimSpace(m[1]))
-		if err != nil || !understood || strings.HasPrefix(m[2], "|") {
+	for _, command := range script.Leading() {
+		understood, err := check.next(ctx, command)
+		if err != nil || !understood {
 			return err
 		}
-		rest = rest[len(m[0]):]
 	}
+	return nil
 }
 
 // commandCheck follows the commands of one line.
@@ -63,14 +61,13 @@ type commandCheck struct {
 }
 
 // next checks one command. understood is false if its effect on the later commands is unknown.
-func (c *commandCheck) next(ctx context.Context, command string) (understood bool, err error) {
-	words := splitWords(command)
-	for len(words) > 0 && assignment.MatchString(words[0]) {
-		if strings.HasPrefix(words[0], "PATH=") {
+func (c *commandCheck) next(ctx context.Context, command shell.Command) (understood bool, err error) {
+	for _, assignment := range command.Assignments {
+		if strings.HasPrefix(assignment.Text, "PATH=") {
 			return false, nil
 		}
-		words = words[1:]
 	}
+	words := shell.Texts(command.Words)
 	if len(words) == 0 {
 		return true, nil
 	}
@@ -79,20 +76,20 @@ func (c *commandCheck) next(ctx context.Context, command string) (understood boo
 	case program == "cd" && len(words) == 2 && plainFolder.MatchString(words[1]):
 		c.dir = nodedirs.Under(c.dir, words[1])
 		return true, checkExists(c.dir, c.hint)
-	case strings.ContainsAny(program, "~*?[<>!"):
+	case strings.ContainsAny(program, patternCharacters):
 		return false, nil
 	}
 	if err := c.checkProgram(ctx, program); err != nil {
 		return false, err
 	}
 	dir := c.dir
-	if m := switchedUser.FindStringSubmatch(command); m != nil {
+	if m := switchedUser.FindStringSubmatch(strings.Join(words, " ")); m != nil {
 		if err := c.system.checkAccount(ctx, "passwd", m[1]); err != nil {
 			return false, err
 		}
 		dir = "" // a login changes the folder
 	}
-	if err := checkScripts(withInnerWords(words), dir, c.hint); err != nil {
+	if err := checkScripts(withInnerWords(command), dir, c.hint); err != nil {
 		return false, err
 	}
 	return slices.Contains(harmless, program), c.checkTarget(ctx, words)
@@ -101,13 +98,22 @@ func (c *commandCheck) next(ctx context.Context, command string) (understood boo
 // harmless are the commands that neither create files nor change the shell.
 var harmless = []string{"sleep", "ulimit", "umask", "true", ":"}
 
-// withInnerWords splits the command that follows -c into its words.
-func withInnerWords(words []string) []string {
-	i := slices.Index(words, "-c")
-	if i < 0 || i+1 == len(words) {
+// withInnerWords returns the words of a command. If an argument is a script, they end with its first command.
+func withInnerWords(command shell.Command) []string {
+	scripts := command.Scripts()
+	i := slices.IndexFunc(command.Words, func(w shell.Word) bool { return slices.Contains(scripts, w) })
+	if i < 0 {
+		return shell.Texts(command.Words)
+	}
+	words := shell.Texts(command.Words[:i])
+	script, err := shell.Parse(command.Words[i].Text)
+	if err != nil { // checkCommands refuses it
 		return words
 	}
-	return slices.Concat(words[:i+1], splitWords(words[i+1]))
+	if leading := script.Leading(); len(leading) > 0 {
+		words = append(words, shell.Texts(leading[0].Words)...)
+	}
+	return words
 }
 
 func (c *commandCheck) checkProgram(ctx context.Context, program string) error {
@@ -130,18 +136,9 @@ func (c *commandCheck) checkProgram(ctx context.Context, program string) error {
 
 // checkTarget checks the unit or container that a command such as `podman start NAME` starts.
 func (c *commandCheck) checkTarget(ctx context.Context, words []string) error {
-	if words[0] == "sudo" {
-		words = words[1:]
-	}
-	last := len(words) - 1
-	if last < 2 || words[last-1] != "start" || strings.HasPrefix(words[last], "-") {
-		return nil
-	}
-	program := filepath.Base(words[0])
-	flags := words[1 : last-1]
-	target := words[last]
+	program, flags, target := startedBy(words)
 	switch {
-	case !c.r.seesOwnersTargets():
+	case target == "", !c.r.seesOwnersTargets():
 		return nil
 	case program == "systemctl":
 		return c.system.checkUnitStarts(ctx, target, flags...)
@@ -153,15 +150,17 @@ func (c *commandCheck) checkTarget(ctx context.Context, words []string) error {
 	return nil
 }
 
-// splitWords splits a plain command into words, and removes their quotes.
-func splitWords(command string) (words []string) {
-	for _, word := range quotedWord.FindAllString(command, -1) {
-		words = append(words, shellWord.ReplaceAllString(word, "$1$2$3"))
+// startedBy takes apart a command such as `sudo systemctl --user start NAME`. The target is empty for any other.
+func startedBy(words []string) (program string, flags []string, target string) {
+	if len(words) > 0 && words[0] == "sudo" {
+		words = words[1:]
 	}
-	return words
+	last := len(words) - 1
+	if last < 2 || words[last-1] != "start" || strings.HasPrefix(words[last], "-") {
+		return "", nil, ""
+	}
+	return filepath.Base(words[0]), words[1 : last-1], words[last]
 }
-
-var quotedWord = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 
 // isLauncher reports whether a program runs another one that its arguments name.
 func isLauncher(program string) bool {

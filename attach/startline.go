@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/attach/internal/shell"
 	"roundtable/internal/antelope/nodeargs"
 )
 
@@ -70,11 +71,14 @@ func (m *move) checkOneTimeOptions(ctx context.Context) error {
 // startLine is the old node's start command, with the scripts and environment files that it names. It may be secret.
 type startLine struct {
 	parts      []startPart
-	unreadable string // a file that it names, but that could not be read
+	unreadable string // a file that it names, but that could not be read or parsed
 }
 
 // startPart is the text of a command or file, without comments.
-type startPart struct{ name, text string }
+type startPart struct {
+	name, text string
+	runs       []string // the base names of the files that it lets a shell run or source
+}
 
 func (l startLine) text() string {
 	var b strings.Builder
@@ -101,17 +105,39 @@ func (l startLine) riskyOptions() optionSources {
 	return found
 }
 
-// readStartLine reads how the old node would be started now.
-func (s *System) readStartLine(ctx context.Context, r *Record) (line startLine, err error) {
-	command, err := s.startCommand(ctx, r)
+// readShell returns the part for a command line or a shell script.
+func (l *startLine) readShell(name, source string) startPart {
+	text, err := shell.Text(source)
 	if err != nil {
-		return line, &Problem{
-			fmt.Sprintf("cannot tell which options %s would start nodeos with: %v", command.name, err),
-			"fix the cause, if there is one, and repeat the command",
+		l.unreadable = fmt.Sprintf("%s (%v)", name, err)
+	}
+	part := startPart{name: name, text: text}
+	script, err := shell.Parse(source)
+	if err != nil {
+		return part
+	}
+	for _, c := range script.Commands() {
+		words := shell.Texts(c.Words)
+		for i, word := range words {
+			if i == 0 || shell.IsShell(words[i-1]) || words[i-1] == "." || words[i-1] == "source" {
+				part.runs = append(part.runs, filepath.Base(word))
+			}
 		}
 	}
-	line.follow(command, r.Dir, candidates)
-	return line, nil
+	return part
+}
+
+// readFile returns the part for a file that another part names. It may as well be an environment file, a configuration
+// or a program in another language.
+func (l *startLine) readFile(file, source string, namedBy startPart) startPart {
+	isShell := strings.HasSuffix(file, ".sh") || slices.Contains(namedBy.runs, filepath.Base(file))
+	if first, _, _ := strings.Cut(source, "\n"); strings.HasPrefix(first, "#!") {
+		isShell = slices.ContainsFunc(strings.Fields(first[len("#!"):]), shell.IsShell)
+	}
+	if isShell {
+		return l.readShell(file, source)
+	}
+	return startPart{name: file, text: shell.PlainText(source)}
 }
 
 // follow adds a command that runs in dir, and the scripts that it names. locate returns the files that a word may name.
@@ -119,20 +145,19 @@ func (l *startLine) follow(command startPart, dir string, locate func(word strin
 	visited := map[string]bool{}
 	var add func(part startPart, dirs []string, depth int)
 	add = func(part startPart, dirs []string, depth int) {
-		part.text = shellComment.ReplaceAllString(part.text, "")
 		l.parts = append(l.parts, part)
 		const maxDepth = 3
 		if depth == maxDepth {
 			return
 		}
-		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(part.text, ""), -1) {
+		for _, word := range pathWords(shellVariable.ReplaceAllString(part.text, "")) {
 			for _, file := range locate(word, dirs) {
 				if visited[file] {
 					continue
 				}
 				visited[file] = true
 				if script, ok := readScript(file); ok {
-					add(startPart{file, script}, []string{filepath.Dir(file), dir}, depth+1)
+					add(l.readFile(file, script, part), []string{filepath.Dir(file), dir}, depth+1)
 				} else if isUnreadable(file) {
 					l.unreadable = file
 				}
@@ -140,27 +165,6 @@ func (l *startLine) follow(command startPart, dir string, locate func(word strin
 		}
 	}
 	add(command, []string{dir}, 0)
-}
-
-const unitLineProperties = "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles"
-
-// startCommand asks the old node's owner for its command line and environment.
-func (s *System) startCommand(ctx context.Context, r *Record) (command startPart, err error) {
-	o := r.Owner
-	command.name = o.String()
-	switch {
-	case o.Unit != "":
-		command.text, err = s.Run(ctx, "systemctl", "show", unitLineProperties, o.Unit)
-	case o.Container != "":
-		o, err = s.currentOwner(ctx, r)
-		if err != nil {
-			return command, err
-		}
-		command.text, err = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
-	default:
-		command = startPart{"the start command", o.Start}
-	}
-	return command, err
 }
 
 // isUnreadable reports whether a regular file may not be read. On error it returns false: most words of a command name
@@ -171,10 +175,20 @@ func isUnreadable(file string) bool {
 }
 
 var (
-	shellComment  = regexp.MustCompile(`(?m)(^|\s)#.*$`)
 	shellVariable = regexp.MustCompile(`\$\{?\w+\}?`)
 	pathWord      = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
 )
+
+// pathWords returns what may be a path in the text of a part. A whole line may be one with spaces.
+func pathWords(text string) []string {
+	words := pathWord.FindAllString(text, -1)
+	for line := range strings.SplitSeq(text, "\n") {
+		if strings.ContainsAny(line, "/.") && pathWord.FindString(line) != line {
+			words = append(words, line)
+		}
+	}
+	return words
+}
 
 // candidates returns the files that a word may name. A path may look absolute only because a variable was
 // stripped from it, as in $DIR/env.

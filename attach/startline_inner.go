@@ -2,29 +2,27 @@ package attach
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"roundtable/attach/internal/shell"
 	"roundtable/internal/antelope/nodedirs"
 )
-
-// startsTarget matches a line that does nothing but start a unit or a container, such as `podman start NAME`.
-var startsTarget = regexp.MustCompile(
-	`^\s*(?:sudo\s+)?(?:\S*/)?(systemctl|docker|podman)((?:\s+[\w@=.-]+)*?)\s+start\s+(\w[\w@:.-]*)\s*$`)
 
 // startTarget returns a copy of the record whose owner is the unit or container that the start command starts, and the
 // flags that select the instance of systemd. For any other owner, it returns the record itself.
 func (r *Record) startTarget() (target *Record, flags []string) {
-	m := startsTarget.FindStringSubmatch(r.Owner.Start)
-	if m == nil || !r.seesOwnersTargets() {
+	script, err := shell.Parse(r.Owner.Start)
+	if err != nil || len(script.Commands()) != 1 || len(script.Leading()) != 1 {
 		return r, nil
 	}
-	program := m[1]
-	name := m[3]
-	flags = strings.Fields(m[2])
+	program, flags, name := startedBy(shell.Texts(firstWords(r.Owner.Start)))
+	if (program != "systemctl" && !isEngine(program)) || !r.seesOwnersTargets() {
+		return r, nil
+	}
 	copied := *r
 	switch {
 	case program == "systemctl":
@@ -46,12 +44,11 @@ func (r *Record) seesOwnersTargets() bool {
 	return r.runsAsRoot(r.nodeCommand(r.Owner.Start)) || r.Manager.UID == os.Geteuid()
 }
 
-// readInnerStartLine is readStartLine, but also reads the unit or container that a start command starts, and the scripts
-// that a container has from the host.
+// readInnerStartLine reads how the old node would be started now: its start command, its unit or container, and the
+// scripts that they name.
 func (s *System) readInnerStartLine(ctx context.Context, r *Record) (line startLine, err error) {
-	line, err = s.readStartLine(ctx, r)
-	if err != nil {
-		return line, err
+	if r.Owner.Start != "" {
+		line.follow(line.readShell("the start command", r.Owner.Start), r.Dir, candidates)
 	}
 	target, flags := r.startTarget()
 	o := target.Owner
@@ -59,18 +56,31 @@ func (s *System) readInnerStartLine(ctx context.Context, r *Record) (line startL
 	case o.Container != "":
 		c, err := s.findContainer(ctx, target)
 		if err != nil {
-			return line, err
+			return line, unknownOptions(o, err)
 		}
-		text := strings.Join(slices.Concat([]string{c.Path}, c.Args, c.Config.Env), "\n")
-		line.follow(startPart{o.String(), text}, r.Dir, c.hostFiles)
-	case o.Unit != r.Owner.Unit:
+		text, err := shell.ArgumentsText(append([]string{c.Path}, c.Args...))
+		if err != nil {
+			line.unreadable = "the command of " + o.String()
+		}
+		line.follow(startPart{name: o.String(), text: text + strings.Join(c.Config.Env, "\n")}, r.Dir, c.hostFiles)
+	case o.Unit != "":
+		// systemd has already split the command, and knows no comments within it.
 		text, err := s.Run(ctx, "systemctl", slices.Concat(flags, []string{"show", unitLineProperties, o.Unit})...)
 		if err != nil {
-			return line, err
+			return line, unknownOptions(o, err)
 		}
-		line.follow(startPart{o.Unit, text}, r.Dir, candidates)
+		line.follow(startPart{name: o.String(), text: text}, r.Dir, candidates)
 	}
 	return line, nil
+}
+
+const unitLineProperties = "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles"
+
+func unknownOptions(o Owner, err error) error {
+	return &Problem{
+		fmt.Sprintf("cannot tell which options %s would start nodeos with: %v", o, err),
+		"fix the cause, if there is one, and repeat the command",
+	}
 }
 
 // hostFiles is candidates for a word in a container.

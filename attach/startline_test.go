@@ -26,6 +26,14 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 		"commented out since":     {script: "nodeos # --delete-all-blocks", used: wipe, foundOnce: wipe},
 		"harmless, given by hand": {script: `nodeos "$@"`, used: replay},
 		"in an unused branch":     {script: `[ "$1" = wipe ] && ARGS=--delete-all-blocks`},
+		"after a quoted #":        {script: `nodeos --agent-name "BP #1" --replay`, used: replay, refused: true},
+		"in a Windows file":       {script: "# Z\xfcrich\r\nnodeos \\\r\n  --re\\\r\nplay\r\n", used: replay, refused: true},
+		"in a here-document":      {script: "su bp <<EOF\nnodeos $'#1' --replay\nEOF\n", used: replay, refused: true},
+		"in a file for systemd":   {script: "systemd-run -p EnvironmentFile=bp.env", env: "A=BP #1 --replay", used: replay, refused: true},
+		"in a broken script":      {script: "if true; then nodeos", used: replay, refused: true},
+		"in a broken source":      {script: ". ./bp.env", env: "A='", used: replay, refused: true},
+		"beside other text":       {script: "cat bp.env", env: "it's no script", used: replay},
+		"in a sourced comment":    {script: ". ./bp.env", env: "A= # --replay", used: replay},
 		"a similar option":        {script: "nodeos --snapshots-dir s", legacy: true},
 	} {
 		dir := t.TempDir()
@@ -50,7 +58,7 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 
 func TestOneStartOptionsAreFoundInTheUnitThatACommandStarts(t *testing.T) {
 	m := newMachine(t, producerINI)
-	m.answers["systemctl --user show"] = "ExecStart={ argv[]=/usr/bin/nodeos --hard-replay-blockchain }\n"
+	m.answers["systemctl --user show"] = "ExecStart={ argv[]=/usr/bin/nodeos --agent-name BP #1 --hard-replay-blockchain }\n"
 	r := &Record{
 		Owner: Owner{Start: "systemctl --user start nodeos"}, Manager: Manager{UID: os.Geteuid()},
 		OneStart: []string{"hard-replay-blockchain"}, Process: running.Process{PID: 7},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/drill/stall"
+	"roundtable/internal/lib/hint"
 )
 
 // campaign performs all runs of a Plan on one system: Roundtable or a baseline.
@@ -117,11 +118,11 @@ func (p Plan) repeatCommand(run int) string {
 	}{
 		{"length", p.Length > 0, p.Length}, {"longest", p.Longest > 0, p.Longest}, {"latency", p.Sandbox.Latency > 0, p.Sandbox.Latency},
 		{"producers", p.Sandbox.Producers > 1, p.Sandbox.Producers}, {"managers", p.Sandbox.Managers > 0, p.Sandbox.Managers},
-		{"savanna", p.Sandbox.Savanna, true}, {"nodeos", p.Sandbox.Nodeos != "", shellWord(p.Sandbox.Nodeos)},
+		{"savanna", p.Sandbox.Savanna, true}, {"nodeos", p.Sandbox.Nodeos != "", hint.Quote(p.Sandbox.Nodeos)},
 		{"netns", p.Sandbox.Namespaces, true}, {"witnesses", p.Sandbox.Witnesses > 0, p.Sandbox.Witnesses},
 		{"fixed-lease", p.Sandbox.FixedLease, true}, {"full-blocks", p.Sandbox.FullBlocks, true}, {"in-window", p.InWindow, true},
 		{"profile", p.Sandbox.Profile != "", p.Sandbox.Profile}, {"tls", p.Sandbox.Secure, true},
-		{"nodeos-next", p.Sandbox.NodeosNext != "", shellWord(p.Sandbox.NodeosNext)},
+		{"nodeos-next", p.Sandbox.NodeosNext != "", hint.Quote(p.Sandbox.NodeosNext)},
 	} {
 		if f.set {
 			text += fmt.Sprintf(" --%s=%v", f.name, f.value)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/netaddr"
 )
 
@@ -77,7 +78,7 @@ func (s *Sandbox) exports() ([]string, error) {
 	if err := os.WriteFile(token, []byte(s.Token(fsm.RoleAdmin)+"\n"), 0o600); err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	return append(lines, "export ROUNDTABLE_CA="+shellWord(s.Members[0].Files().CA), "export ROUNDTABLE_TOKEN_FILE="+shellWord(token)), nil
+	return append(lines, "export ROUNDTABLE_CA="+hint.Quote(s.Members[0].Files().CA), "export ROUNDTABLE_TOKEN_FILE="+hint.Quote(token)), nil
 }
 
 func (s *Sandbox) suggestions(holder string) []string {
@@ -102,7 +103,7 @@ func (s *Sandbox) invocation() (program string, alias []string) {
 			return "roundtable", nil
 		}
 	}
-	program = shellWord(s.opts.Roundtable)
+	program = hint.Quote(s.opts.Roundtable)
 	return program, []string{"alias roundtable=" + program}
 }
 
@@ -125,7 +126,7 @@ func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) 
 		select {
 		case m := <-exited:
 			fmt.Fprintf(w, "%s  %s exited: %s. Start it again in another terminal:\n  %s run --home %s\n",
-				time.Now().UTC().Format(time.TimeOnly), m.ID, m.process.cmd.ProcessState, program, shellWord(m.Home))
+				time.Now().UTC().Format(time.TimeOnly), m.ID, m.process.cmd.ProcessState, program, hint.Quote(m.Home))
 		case <-ctx.Done():
 			return
 		}

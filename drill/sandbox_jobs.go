@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"roundtable/internal/lib/hint"
 )
 
 // jobsFolder is the name of the folder in which a manager looks for job files by default.
@@ -70,9 +72,9 @@ func (s *Sandbox) suggestJob() ([]string, error) {
 	if err := os.WriteFile(file, []byte(s.exampleJobs()[name]), 0o600); err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	add := "roundtable job add " + shellWord(file)
+	add := "roundtable job add " + hint.Quote(file)
 	if !s.simulated() { // command jobs can only be added through the jobs folder
-		add = "cp " + shellWord(file) + " " + shellWord(s.JobsDir())
+		add = "cp " + hint.Quote(file) + " " + hint.Quote(s.JobsDir())
 	}
 	return []string{add, "roundtable job show " + name}, nil
 }

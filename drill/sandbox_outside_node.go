@@ -22,6 +22,7 @@ import (
 	"roundtable/internal/antelope/blskey"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/proc"
 	"roundtable/manager/localnode"
 )
@@ -109,7 +110,7 @@ func (s *Sandbox) writeOutside() error {
 		startNode: startScript("nodeos", "",
 			append([]string{s.opts.Nodeos, "--config-dir", "config", "--data-dir", "data"}, args...)),
 		stopNode: stopScript("nodeos"),
-		startManager: startScript("manager", localnode.EnvLedger+"="+shellWord(filepath.Join(o.dir, ledgerFile)),
+		startManager: startScript("manager", localnode.EnvLedger+"="+hint.Quote(filepath.Join(o.dir, ledgerFile)),
 			[]string{s.opts.Roundtable, "run", "--home", o.Home}),
 		stopManager: stopScript("manager"),
 	}
@@ -125,7 +126,7 @@ func (s *Sandbox) writeOutside() error {
 func startScript(name, env string, command []string) []byte {
 	words := make([]string, len(command))
 	for i, w := range command {
-		words[i] = shellWord(w)
+		words[i] = hint.Quote(w)
 	}
 	return fmt.Appendf(nil, "#!/bin/sh\ncd \"$(dirname \"$0\")\" || exit 1\n%s nohup %s >>%s.log 2>&1 &\necho $! >%s.pid\n",
 		env, strings.Join(words, " "), name, name)

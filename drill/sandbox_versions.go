@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"roundtable/internal/lib/hint"
 )
 
 // genesisTag is the tag of a home's initial nodeos version.
@@ -47,7 +49,7 @@ func (s *Sandbox) setUpVersions(ctx context.Context) error {
 		next.tag = nextTag(reported)
 		next.reported = next.tag
 		binary = StandIn
-		script = fmt.Sprintf("#!/bin/sh\nexec %s --sim-version %s \"$@\"\n", shellWord(s.opts.Nodeos), next.tag)
+		script = fmt.Sprintf("#!/bin/sh\nexec %s --sim-version %s \"$@\"\n", hint.Quote(s.opts.Nodeos), next.tag)
 	default:
 		next = version{tag: reported + "+again", reported: reported}
 		binary = s.opts.Nodeos
@@ -136,15 +138,4 @@ func nextTag(tag string) string {
 		n, _ := strconv.Atoi(digits)
 		return strconv.Itoa(n + 1)
 	})
-}
-
-// plainWord matches a word that needs no quoting in sh.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWord quotes a word for sh if necessary.
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"roundtable/internal/lib/hint"
 )
 
 // fakeDocker makes a shell script the only docker on PATH. It returns a file that lists the arguments of each call.
@@ -13,7 +15,7 @@ func fakeDocker(t *testing.T, script string) (calls string) {
 	t.Helper()
 	dir := t.TempDir()
 	calls = filepath.Join(dir, "calls")
-	script = "#!/bin/sh\necho \"$*\" >>" + shellWord(calls) + "\n" + script + "\n"
+	script = "#!/bin/sh\necho \"$*\" >>" + hint.Quote(calls) + "\n" + script + "\n"
 	if err := os.WriteFile(filepath.Join(dir, "docker"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}

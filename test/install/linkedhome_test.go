@@ -70,7 +70,7 @@ func TestLinkedHomes(t *testing.T) {
 	m.run("roundtable instance add third; rmdir " + third.Home() + "; ln -s /srv/third " + third.Home())
 	allow := "roundtable home allow " + third.Home() + " --instance third"
 	m.expect("! "+allow, "leads nowhere")
-	m.expect("mkdir /srv/third; touch /srv/third/other; ! "+allow, `chown -R \d+:\d+ '/srv/third'`)
+	m.expect("mkdir /srv/third; touch /srv/third/other; ! "+allow, `chown -R \d+:\d+ /srv/third`)
 	m.run("rm /srv/third/other; " + allow + "; " + foundWitness(third) + "; systemctl start " + third.Service())
 	m.expectServed(third)
 	m.expect("stat -c '%a %U' /srv/third", "^700 "+third.User()+"$")
