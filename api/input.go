@@ -2,7 +2,10 @@ package api
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -44,23 +47,40 @@ func (r *Request) Decode(v any) error {
 	case bytes.Equal(bytes.TrimSpace(body), []byte("null")):
 		return badInput("send a JSON object, even if it is only {}; "+fieldsHint(v), "the body is null")
 	}
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.DisallowUnknownFields()
-	err = d.Decode(v)
-	var kind *json.UnmarshalTypeError
-	switch {
-	case errors.As(err, &kind) && kind.Field != "":
-		return badInput(fieldsHint(v), "field %q must be %s, not %s",
-			kind.Field, jsonKind(kind.Type), withArticle(kind.Value))
-	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):
-		return badInput(fieldsHint(v), "unknown field %.64s", strings.TrimPrefix(err.Error(), "json: unknown field "))
-	case err != nil:
-		return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
-	case len(bytes.TrimSpace(body[d.InputOffset():])) > 0:
-		return badInput("send one JSON object", "the body has extra data after the JSON object")
+	// With the second option, a null counts as left out, and keeps a default that the handler has put into v.
+	if err := json.Unmarshal(body, v, json.RejectUnknownMembers(true), jsonv1.MergeWithLegacySemantics(true)); err != nil {
+		return decodeError(err, v)
 	}
-	return checkFieldNames(body, v)
+	return nil
 }
+
+// decodeError explains why a body does not fit v.
+func decodeError(err error, v any) error {
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		switch field := fieldPath(syntax.JSONPointer); {
+		case errors.Is(err, jsontext.ErrDuplicateName):
+			return badInput("give each field once", "the field %.64q is given twice", syntax.JSONPointer.LastToken())
+		case field != "":
+			return badInput(fieldsHint(v), "the body is not a valid JSON object: %v, in field %.64q", syntax.Err, field)
+		}
+		return badInput("send one JSON object; "+fieldsHint(v), "the body is not a valid JSON object: %v", syntax.Err)
+	}
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case !ok:
+		return err
+	case errors.Is(err, json.ErrUnknownName):
+		object := reflect.New(wrong.GoType).Interface() // it may be nested in v
+		return badInput(fieldsHint(object), "unknown field %.64q", wrong.JSONPointer.LastToken())
+	case wrong.JSONPointer == "":
+		return badInput(fieldsHint(v), "the body is not a valid JSON object, but %s", foundValue(wrong))
+	}
+	return badInput(fieldsHint(v), "field %.64q must be %s, not %s",
+		fieldPath(wrong.JSONPointer), jsonKind(wrong.GoType), foundValue(wrong))
+}
+
+// fieldPath names a field within the body, such as row.code.
+func fieldPath(p jsontext.Pointer) string { return strings.Join(slices.Collect(p.Tokens()), ".") }
 
 // fromBrowser reports whether a request has a header that browsers add. Decode must accept an empty form from curl and
 // wget, which label even an empty body as a form, but not from a browser, where it may be a cross-site request.
@@ -68,47 +88,6 @@ func fromBrowser(r *http.Request) bool {
 	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
 		return r.Header.Get(name) != ""
 	})
-}
-
-// checkFieldNames refuses two mistakes that encoding/json accepts: a repeated field, and a name in the wrong case.
-func checkFieldNames(body []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(body))
-	_, _ = d.Token() // the opening brace; the body is known to be valid
-	given := map[string]bool{}
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
-		}
-		name, _ := token.(string)
-		if given[name] {
-			return badInput("give each field once", "the field %.64q is given twice", name)
-		}
-		given[name] = true
-		if !slices.Contains(jsonFieldNames(v), name) {
-			return badInput(fieldsHint(v), "unknown field %.64q", name)
-		}
-		var skipped json.RawMessage
-		if err := d.Decode(&skipped); err != nil {
-			return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
-		}
-		if inner := newNested(v, name); inner != nil && skipped[0] == '{' {
-			if err := checkFieldNames(skipped, inner); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// newNested returns a pointer to a zero value of the named field's struct type, or nil if the field is not a JSON
-// object.
-func newNested(v any, name string) any {
-	t := reflect.TypeOf(v).Elem().Field(slices.Index(jsonFieldNames(v), name)).Type
-	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
-		return nil
-	}
-	return reflect.New(t.Elem()).Interface()
 }
 
 // jsonKind describes the JSON values that a Go type accepts.
@@ -130,14 +109,19 @@ func jsonKind(t reflect.Type) string {
 	return "a " + t.String()
 }
 
-func withArticle(found string) string {
-	switch kind, value, number := strings.Cut(found, " "); {
-	case number && kind == "number": // a number out of range
-		return fmt.Sprintf("%.32s", value)
-	case found == "array" || found == "object":
-		return "an " + found
+// foundValue describes a value of the wrong kind. It shows only a number that is out of range: a string may be secret.
+func foundValue(wrong *json.SemanticError) string {
+	switch wrong.JSONKind {
+	case '{':
+		return "an object"
+	case '[':
+		return "an array"
+	case '"':
+		return "a string"
+	case '0':
+		return cmp.Or(fmt.Sprintf("%.32s", string(wrong.JSONValue)), "a number")
 	}
-	return "a " + found
+	return "a bool"
 }
 
 func jsonFieldNames(v any) (names []string) {

@@ -294,7 +294,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{name: "no UTF-8", method: "POST", path: "/cluster/maintenance", body: "{\"on\":true,\"member\":\"\xff\"}",
 			status: 400, message: "UTF-8", hint: "UTF-8"},
 		{name: "deep", method: "POST", path: "/cluster/maintenance", body: `{"on":` + strings.Repeat("[",
-			20_000) + strings.Repeat("]", 20_000) + "}", status: 400, message: "depth", hint: "on, member"},
+			20_000) + strings.Repeat("]", 20_000) + "}", status: 400, message: `"on" must be true or false, not an array`, hint: "on, member"},
 		{name: "missing field", method: "POST", path: "/cluster/maintenance", body: `{}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
 		{name: "null", method: "POST", path: "/cluster/maintenance", body: `{"on":null}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
 		{name: "no bool", method: "POST", path: "/cluster/maintenance", body: `{"on":"yes"}`,

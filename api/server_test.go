@@ -119,7 +119,7 @@ func TestBadInput(t *testing.T) {
 		{name: "broken JSON", method: "POST", path: "/cluster/handoff", body: `{"to":`,
 			status: 400, code: "bad_input", message: "unexpected EOF", hint: "to, when"},
 		{name: "more JSON", method: "POST", path: "/cluster/handoff", body: `{"to":"b"} {}`,
-			status: 400, code: "bad_input", message: "extra data after", hint: "one JSON object"},
+			status: 400, code: "bad_input", message: "after top-level value", hint: "one JSON object"},
 		{name: "unknown field", method: "POST", path: "/cluster/handoff", body: `{"target":"b"}`,
 			status: 400, code: "bad_input", message: `unknown field "target"`, hint: "to, when"},
 		{name: "wrong kind", method: "POST", path: "/cluster/handoff", body: `{"to":5}`,
