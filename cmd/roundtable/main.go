@@ -104,6 +104,7 @@ func rootCommand() *cobra.Command {
 	}
 	root.AddCommand(manageCommand(), workerCommand(), readerWorkerCommand(), manPagesCommand())
 	addInstanceFlags(root)
+	useDecimalFlags(root)
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root
