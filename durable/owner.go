@@ -8,17 +8,14 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/symlinks"
 )
 
 // ErrForeign is returned when running as root if another user could redirect the path. Nothing was changed.
 var ErrForeign = errors.New("root does not write into another user's folder")
-
-// maxLinks is the kernel's limit on symlinks in one path.
-const maxLinks = 40
 
 // checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path, so
 // only root can change the path before it is used. Sticky folders such as /tmp are allowed. If the folder is missing,
@@ -37,43 +34,19 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 	if err != nil {
 		return err
 	}
-	at := "/"
-	rest := strings.Split(path, "/")
-	links := 0
-	for {
+	isMissing := false
+	_, err = symlinks.Resolve("/", path, func(at string) error {
 		info, err := os.Lstat(at)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			return nil
-		case err != nil:
+		if err != nil {
+			isMissing = errors.Is(err, fs.ErrNotExist)
 			return err
 		}
-		if err := visit(at, info); err != nil {
-			return err
-		}
-		if info.Mode().Type() == fs.ModeSymlink {
-			to, err := os.Readlink(at)
-			if err != nil {
-				return err
-			}
-			links++
-			if links > maxLinks {
-				return &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
-			}
-			rest = append(strings.Split(to, "/"), rest...)
-			at = filepath.Dir(at)
-			if filepath.IsAbs(to) {
-				at = "/"
-			}
-			continue
-		}
-		if len(rest) == 0 {
-			return nil
-		}
-		// safe for "..", because at contains no symlinks
-		at = filepath.Join(at, rest[0])
-		rest = rest[1:]
+		return visit(at, info)
+	})
+	if isMissing {
+		return nil
 	}
+	return err
 }
 
 func requireRootOnly(path string, info fs.FileInfo) error {

@@ -5,11 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-)
 
-// maxLinks is the kernel's limit on symlinks in one path.
-const maxLinks = 40
+	"roundtable/internal/lib/symlinks"
+)
 
 // trails returns the sorted union of trail(path) for all paths.
 func trails(paths []string) []string {
@@ -32,36 +30,15 @@ func trails(paths []string) []string {
 // itself or the first missing entry. Their parent paths contain no symlinks.
 func trail(path string) []string {
 	var names []string
-	at := "/"
-	rest := parts(path)
-	links := 0
-	for len(rest) > 0 {
-		name := filepath.Join(at, rest[0]) // safe for "..", because at contains no symlinks
-		rest = rest[1:]
-		info, err := os.Lstat(name)
-		switch {
-		case err != nil:
-			return append(names, name)
-		case info.Mode()&fs.ModeSymlink != 0:
-			names = append(names, name)
-			to, err := os.Readlink(name)
-			links++
-			if err != nil || links > maxLinks {
-				return names
-			}
-			if filepath.IsAbs(to) {
-				at = "/"
-			}
-			rest = append(parts(to), rest...)
-		case len(rest) == 0:
-			names = append(names, name)
-		default:
-			at = name
+	// The walk ends at an entry that cannot be read, whose creation or change is then the next event.
+	end := ""
+	_, _ = symlinks.Resolve("/", path, func(at string) error {
+		end = at
+		info, err := os.Lstat(at)
+		if err == nil && info.Mode()&fs.ModeSymlink != 0 {
+			names = append(names, at)
 		}
-	}
-	return names
-}
-
-func parts(path string) []string {
-	return slices.DeleteFunc(strings.Split(path, "/"), func(s string) bool { return s == "" || s == "." })
+		return err
+	})
+	return append(names, end)
 }

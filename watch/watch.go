@@ -20,6 +20,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"roundtable/clock"
+	"roundtable/internal/lib/symlinks"
 	"roundtable/internal/lib/textlimit"
 )
 
@@ -155,7 +156,7 @@ func (w *watcher) updateWatches() {
 	if w.notifier == nil {
 		return
 	}
-	for range maxLinks { // repeat if a symlink was retargeted before its folder was watched
+	for range symlinks.Max { // repeat if a symlink was retargeted before its folder was watched
 		names := trails(w.paths)
 		if slices.Equal(names, w.names) && w.watchFolders() {
 			return

@@ -1,11 +1,11 @@
 package running
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/symlinks"
 )
 
 // mapping translates paths in a process's mount namespace to host paths. It is nil if no translation is needed.
@@ -47,31 +47,11 @@ func (p Proc) Mount(path string) (point string, volatile bool) {
 	return m.Point, m.InMemory()
 }
 
-// maxLinks is the kernel's limit on the symbolic links in one path.
-const maxLinks = 40
-
 // followLinks replaces each link in a path of the process whose root folder is root. The kernel would look for an
 // absolute link's target on the host instead. A part that cannot be read as a link stays as it is.
 func followLinks(root, path string) string {
-	done := "/"
-	rest := strings.Split(path, "/")
-	for links := 0; len(rest) > 0; {
-		done = filepath.Join(done, rest[0])
-		rest = rest[1:]
-		if done == "/" { // root itself is a link in /proc
-			continue
-		}
-		target, err := os.Readlink(filepath.Join(root, done))
-		if err == nil && links < maxLinks {
-			links++
-			done = filepath.Dir(done)
-			if filepath.IsAbs(target) {
-				done = "/"
-			}
-			rest = append(strings.Split(target, "/"), rest...)
-		}
-	}
-	return done
+	resolved, _ := symlinks.Resolve(root, path, nil)
+	return resolved
 }
 
 // within returns path relative to dir, and whether it is inside dir.

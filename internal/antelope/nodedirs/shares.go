@@ -1,10 +1,12 @@
 package nodedirs
 
 import (
-	"os"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"roundtable/internal/lib/symlinks"
 )
 
 // shareTypes are the file systems that a server answers for, besides those of FUSE.
@@ -16,32 +18,17 @@ func (m Mount) IsShare() bool {
 	return slices.Contains(shareTypes, kind)
 }
 
-// maxLinks is how many symbolic links the kernel follows in one path.
-const maxLinks = 40
-
 // ResolveUntilShare is like [Resolve] for an absolute path, but touches no share. If the path leads into one, share is
 // its mount point, and the rest of the path is taken by name. The root never counts as a share.
 func (all Mounts) ResolveUntilShare(path string) (resolved, share string) {
-	resolved = "/"
-	rest := strings.Split(path, "/")
-	for links := 0; len(rest) > 0; {
-		next := filepath.Join(resolved, rest[0])
-		rest = rest[1:]
-		if mount, _ := all.Of(next); mount.Point == next && next != "/" && mount.IsShare() {
-			return filepath.Join(next, filepath.Join(rest...)), next
+	resolved, _ = symlinks.Resolve("/", path, func(at string) error { // a link that leads nowhere is taken by name
+		if mount, _ := all.Of(at); mount.Point == at && at != "/" && mount.IsShare() {
+			share = at
+			return fs.SkipAll
 		}
-		target, err := os.Readlink(next)
-		if err != nil || links == maxLinks { // not a link, or one that leads nowhere
-			resolved = next
-			continue
-		}
-		links++
-		if filepath.IsAbs(target) {
-			resolved = "/"
-		}
-		rest = append(strings.Split(target, "/"), rest...)
-	}
-	return resolved, ""
+		return nil
+	})
+	return resolved, share
 }
 
 // ShareOf returns the mount point of the share that an absolute path leads into, or "". It touches no share.
