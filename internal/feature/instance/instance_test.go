@@ -47,6 +47,32 @@ func TestConfiguredHome(t *testing.T) {
 	}
 }
 
+func TestAnInstanceHasTheFilesOfItsTemplate(t *testing.T) {
+	const template, own, start = "roundtable@.service", "roundtable@test.service", "ExecStart=roundtable run --home "
+	for _, c := range []struct {
+		files map[string]string
+		want  string
+	}{
+		{map[string]string{template: start + "/a/%i"}, "/a/test"},
+		{map[string]string{template + ".d/override.conf": start + "/a/%i"}, "/a/test"},
+		{map[string]string{template: start + "/a", own: start + "/b"}, "/b"},
+		{map[string]string{template + ".d/1.conf": start + "/a", own: start + "/b"}, "/a"},
+		{map[string]string{template + ".d/2.conf": start + "/a", own + ".d/1.conf": start + "/b"}, "/a"},
+		{map[string]string{template + ".d/1.conf": start + "/a", own + ".d/1.conf": "Nice=1"}, HomesDir + "/test"},
+	} {
+		etc := t.TempDir()
+		for name, text := range c.files {
+			write(t, etc+"/systemd/system/"+name, "[Service]\n"+text+"\n")
+		}
+		if got := Name("test").ConfiguredHome(etc); got != c.want {
+			t.Errorf("%q: got %q, want %q", c.files, got, c.want)
+		}
+		if got := Default.ConfiguredHome(etc); got != DefaultHome {
+			t.Errorf("%q: the default instance has the home %q", c.files, got)
+		}
+	}
+}
+
 func TestListSkipsEmptyAndDetachedHomes(t *testing.T) {
 	root := t.TempDir()
 	for _, file := range []string{"test/config.toml", "new/keys", "old.detached-20260101-000000/config.toml"} {
