@@ -70,31 +70,14 @@ func parseCron(expr string) (crontab, error) {
 
 // parseNonstandard reads one field with gronx.
 func parseNonstandard(field int, list string) (matches func(time.Time) bool, ok bool) {
-	alone := func(text string) string {
-		fields := slices.Repeat([]string{"*"}, len(cronFields))
-		fields[field] = text
-		return strings.Join(fields, " ")
-	}
-	// In a whole list, gronx checks nothing after an item that matches the time at which the process started.
-	for item := range strings.SplitSeq(list, ",") {
-		if !gronx.IsValid(alone(item)) {
-			return nil, false
-		}
-	}
+	fields := slices.Repeat([]string{"*"}, len(cronFields))
+	fields[field] = list
+	expr := strings.Join(fields, " ")
 	matches = func(t time.Time) bool {
-		is, err := gronx.New().IsDue(alone(list), t)
+		is, err := gronx.New().IsDue(expr, t)
 		return is && err == nil
 	}
-	if field != minute && field != hour {
-		return matches, true
-	}
-	// If no value matches, as with 60/5, a search would try every minute of maxSearchYears.
-	for v := range cronFields[field].high + 1 {
-		if matches(time.Date(2000, 1, 1, v, v, 0, 0, time.UTC)) {
-			return matches, true
-		}
-	}
-	return nil, false
+	return matches, gronx.IsValid(expr)
 }
 
 // parse returns the bit set for a list of *, N and N-M, each with an optional /STEP.
