@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -64,6 +65,30 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 		}
 		from = end
 	}
+}
+
+// ShortestGap returns the shortest time between two due times of a cron expression in UTC, or the first gap that is
+// shorter than least. It checks the due times of a day and 366 more, up to a year ahead.
+func ShortestGap(expr string, after time.Time, least time.Duration) (time.Duration, error) {
+	const day, daysPerYear = 24 * time.Hour, 366
+	first, err := Cron(expr, time.UTC, after)
+	if err != nil {
+		return 0, err
+	}
+	shortest := time.Duration(math.MaxInt64)
+	at := first
+	for range day/max(least, time.Minute) + daysPerYear {
+		next, err := Cron(expr, time.UTC, at)
+		if err != nil {
+			return 0, err
+		}
+		shortest = min(shortest, next.Sub(at))
+		at = next
+		if shortest < least || at.Sub(first) > daysPerYear*day {
+			break
+		}
+	}
+	return shortest, nil
 }
 
 func offsetAt(t time.Time, zone *time.Location) time.Duration {

@@ -31,19 +31,13 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 }
 
 // Closest returns the shortest gap between two due times of a cron expression, capped at a day. least is the shortest
-// gap allowed. It checks at most (24 h / least) due times, up to a year ahead.
+// gap allowed.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
-	closest := 24 * time.Hour
-	due, err := NextDue(fsm.Plan{Cron: cron}, after)
-	for range 24 * time.Hour / least {
-		if err != nil || closest < least || due.Sub(after) > 366*24*time.Hour {
-			break
-		}
-		before := due
-		due, err = NextDue(fsm.Plan{Cron: cron}, due)
-		closest = min(closest, due.Sub(before))
+	closest, err := due.ShortestGap(cron, after, least)
+	if err != nil {
+		return 0, newPlanError(err.Error())
 	}
-	return closest, err
+	return min(closest, 24*time.Hour), nil
 }
 
 // PlanError reports why a plan can never be due. It wraps an fsm.Refusal with the Rule of fsm.ErrPlan.
@@ -62,8 +56,7 @@ func FiresAt(p fsm.Plan) time.Time {
 	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, longestDelay(p))) * time.Millisecond)
 }
 
-// longestDelay returns the jitter of a plan's next run, in ms. If it could reach the run after that, half of the time
-// between them takes its place. A stored plan may have such a jitter, and so may a cron expression with uneven gaps.
+// longestDelay returns the jitter of a plan's next run, in ms.
 func longestDelay(p fsm.Plan) int64 {
 	interval := max(p.Every, int64(p.Blocks)*chain.SlotMillis)
 	if p.Cron != "" && p.Jitter > 0 {
@@ -73,10 +66,7 @@ func longestDelay(p fsm.Plan) int64 {
 		}
 		interval = following.UnixMilli() - p.Due
 	}
-	if jitter.TooLong(p.Jitter, interval, 0) {
-		return interval / 2
-	}
-	return p.Jitter
+	return jitter.Within(p.Jitter, interval)
 }
 
 type planStatus struct {

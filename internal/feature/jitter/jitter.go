@@ -1,7 +1,12 @@
 // Package jitter has the rule for the random delay of jobs and plans: it must end before the next run is due.
 package jitter
 
-import "roundtable/chain"
+import (
+	"time"
+
+	"roundtable/chain"
+	"roundtable/clock/due"
+)
 
 // Rule is what an error says about a jitter that is TooLong.
 const Rule = "must be shorter than the interval between runs"
@@ -11,4 +16,24 @@ const Rule = "must be shorter than the interval between runs"
 func TooLong(jitter, every int64, blocks uint32) bool {
 	interval := max(every, int64(blocks)*chain.SlotMillis)
 	return interval > 0 && jitter >= interval
+}
+
+// TooLongForCron is TooLong for the shortest gap of a cron expression. It is false for an invalid one.
+func TooLongForCron(jitter int64, cron string) bool {
+	if jitter < time.Minute.Milliseconds() {
+		return false
+	}
+	// A fixed start gives the same answer on every member and every day.
+	start := time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)
+	gap, err := due.ShortestGap(cron, start, time.Duration(jitter)*time.Millisecond)
+	return err == nil && TooLong(jitter, gap.Milliseconds(), 0)
+}
+
+// Within returns the jitter for a run that the next one follows after interval. A stored jitter may be too long for
+// that, and a clock change may shorten a gap. Half of the interval then takes its place.
+func Within(jitter, interval int64) int64 {
+	if TooLong(jitter, interval, 0) {
+		return interval / 2
+	}
+	return jitter
 }

@@ -8,6 +8,7 @@ import (
 	"roundtable/chain"
 	"roundtable/clock/due"
 	"roundtable/fsm"
+	"roundtable/internal/feature/jitter"
 )
 
 // ErrNoHead means that a block-based schedule cannot start yet.
@@ -71,7 +72,13 @@ func dueUnit(when fsm.JobSchedule) int64 {
 
 // firesAt returns Job.Due plus its jitter, which is the same on every leader.
 func firesAt(j fsm.Job) int64 {
-	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/dueUnit(j.Spec.When))
+	longest := j.Spec.Jitter
+	if j.Spec.When.Cron != "" && longest > 0 {
+		if following, err := nextDueAfter(j.Spec.When, j.Due, j.Due); err == nil { // otherwise there is no later run
+			longest = jitter.Within(longest, following-j.Due)
+		}
+	}
+	return j.Due + due.Jitter(j.Spec.ID, j.Due, longest/dueUnit(j.Spec.When))
 }
 
 // lateness returns whether a due job is too late to fire, and its next Due. now is a time or the head block.

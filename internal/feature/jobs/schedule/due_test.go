@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -40,5 +41,26 @@ func TestASkipDoesNotHideThatRunsWaitedForFinality(t *testing.T) {
 	}
 	if got := l.countMissedRuns(j, due, l.millis(), true); got != 0 {
 		t.Errorf("got %d displaced firings, want 0", got)
+	}
+}
+
+func TestAStoredJitterNeverReachesTheNextCronRun(t *testing.T) {
+	const gap, first = 5 * 60_000, 1_800_000_000_000
+	j := fsm.Job{Spec: fsm.JobSpec{ID: "a", When: fsm.JobSchedule{Cron: "*/5 * * * *"}, Jitter: 12 * gap}}
+	for j.Due = first; j.Due < first+288*gap; j.Due += gap {
+		if delay := firesAt(j) - j.Due; delay < 0 || delay >= gap {
+			t.Fatalf("the run at %d is delayed by %d ms", j.Due, delay)
+		}
+	}
+}
+
+func TestAStoredCronWithADayOutOfRangeIsStuckWithTheCause(t *testing.T) {
+	const due = 1_800_000_000_000
+	l := &planner{at: time.UnixMilli(due)}
+	for _, cron := range []string{"0 0 15W,32W * *", "0 0 * * 8L", "0 0 * * 1#1,1#6"} {
+		d := l.fireWhenDue(fsm.Job{Spec: fsm.JobSpec{When: fsm.JobSchedule{Cron: cron}}, Due: due})
+		if !d.stuck || !strings.Contains(d.waitReason, "invalid field") {
+			t.Errorf("%s: got %+v, want it stuck with the cause", cron, d)
+		}
 	}
 }

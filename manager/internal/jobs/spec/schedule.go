@@ -47,7 +47,7 @@ func readSchedule(root table, s *fsm.JobSpec) {
 			root.refuse("only applies to a time-based or block-based schedule", "jitter")
 		}
 	}
-	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) {
+	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) || jitter.TooLongForCron(s.Jitter, s.When.Cron) {
 		root.fail("jitter", "lower it", jitter.Rule)
 	}
 }
