@@ -3,7 +3,7 @@ package backfill
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"math"
@@ -93,9 +93,7 @@ func Select(plan []byte, index int) (Range, error) {
 			fmt.Sprintf("the range count is %d, and indexes start at 0", len(lines)))
 	}
 	var r Range
-	decoder := json.NewDecoder(strings.NewReader(lines[index]))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(&r)
+	err := json.Unmarshal([]byte(lines[index]), &r, json.RejectUnknownMembers(true))
 	if err == nil {
 		err = r.check()
 	}
