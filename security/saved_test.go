@@ -50,6 +50,16 @@ func TestGossipKeyAsUsersSaveIt(t *testing.T) {
 	}
 }
 
+func TestAPastedJoinString(t *testing.T) {
+	text := join().Text()
+	if _, err := ParseJoin("\u00a0" + text[:30] + "\u200b" + text[30:]); err != nil {
+		t.Errorf("got %v with invisible characters, want no error", err)
+	}
+	if _, err := ParseJoin(text[:30] + "–" + text[30:]); !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "U+2013") {
+		t.Errorf("got %v with a dash, want its name", err)
+	}
+}
+
 func TestJoinStringAsUsersSaveIt(t *testing.T) {
 	want := join()
 	for form, saved := range files.AsSaved(want.Text() + "\n") {

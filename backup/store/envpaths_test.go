@@ -1,11 +1,14 @@
 package store
 
 import (
+	"cmp"
 	"encoding/json"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"roundtable/test/files"
+	"roundtable/textfile"
 )
 
 func TestPathsInACredentialsFile(t *testing.T) {
@@ -28,9 +31,18 @@ func TestPathsInACredentialsFile(t *testing.T) {
 
 func TestAServiceAccountAsUsersSaveIt(t *testing.T) {
 	for form, saved := range files.AsSaved("{\n\"type\": \"service_account\"\n}\n") {
-		got, err := readNamedFile(googleKeyFile, files.Write(t, filepath.Join(t.TempDir(), "key.json"), saved))
+		got, err := readNamedFile(googleKeyFile, files.Write(t, filepath.Join(t.TempDir(), "key.json"), saved), textfile.ReadTidy)
 		if err != nil || !json.Valid(got) {
 			t.Errorf("%s: got %q and %v, want JSON", form, got, err)
 		}
+	}
+}
+
+func TestAPasswordAndAPathStayAsTheyAre(t *testing.T) {
+	const text = "\u00a0“a”\u200bb"
+	want := []string{"AZURE_CLIENT_CERTIFICATE_PASSWORD=" + text, "AWS_CONFIG_FILE=/" + text}
+	env, _, err := parseEnv([]byte("AZURE_CLIENT_CERTIFICATE_PASSWORD='" + text + "'\nAWS_CONFIG_FILE='/" + text + "'"))
+	if err = cmp.Or(err, CheckEnv(env)); err != nil || !slices.Equal(env, want) {
+		t.Errorf("got %+q and %v, want %+q", env, err, want)
 	}
 }

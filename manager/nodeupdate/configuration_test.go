@@ -5,10 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"roundtable/test/noderig"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"roundtable/test/noderig"
 )
 
 func TestHashOfAConfiguration(t *testing.T) {
@@ -124,6 +126,26 @@ func TestALatin1ValueKeepsTheHashThatReleasesGaveIt(t *testing.T) {
 	c := configuration{Template: "agent-name = Caf\xe9\n"}
 	if got := c.hash(); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A stored configuration is found by its hash.
+func TestPastedCharactersKeepTheHashThatReleasesGaveThem(t *testing.T) {
+	clean := configuration{Overlay: "p2p-peer-address = a:1\n"}
+	marked := configuration{Overlay: "\ufeff" + clean.Overlay}
+	pasted := configuration{Overlay: "p2p-peer-address = a:1\u00a0\n"}
+	if marked.hash() != clean.hash() || pasted.hash() == clean.hash() {
+		t.Errorf("got %s with a mark and %s with a no-break space, and %s without", marked.hash(), pasted.hash(), clean.hash())
+	}
+}
+
+func TestOnlyAnEditIsRefusedForAWrongCharacter(t *testing.T) {
+	wrong := configuration{Template: "p2p-peer-address = a–b:1\n"}
+	if err := new(Updater).checkEditedCharacters(wrong); err == nil || !strings.Contains(err.Error(), "U+2013") {
+		t.Errorf("got %v for an edit, want the character", err)
+	}
+	if err := (&Updater{adopted: wrong}).checkEditedCharacters(wrong); err != nil {
+		t.Errorf("got %v for the node's own template, want no error", err)
 	}
 }
 
