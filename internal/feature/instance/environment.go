@@ -20,8 +20,8 @@ func (n Name) EnvironmentFile() string {
 	return filepath.Join(EnvironmentDir, string(n)+".env")
 }
 
-// ErrExport means that an environment file has a shell-style export line. Its other lines are valid.
-var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
+// ErrExport means that systemd ignores a line of an environment file, such as a shell's export. Its other lines are valid.
+var ErrExport = errors.New("systemd ignores a line")
 
 // Environment returns the NAME=value pairs from the environment file of a home's service, or none if no service uses
 // that home. root is the file system's root.
@@ -40,10 +40,23 @@ func Environment(root, home string) ([]string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if exportLine.Match(text) {
-		err = fmt.Errorf("%s: %w", name.EnvironmentFile(), ErrExport)
+	if ignored := checkIgnoredLines(string(text)); ignored != nil {
+		err = fmt.Errorf("%s: %w", name.EnvironmentFile(), ignored)
 	}
 	return parseEnvironment(string(text)), err
+}
+
+// checkIgnoredLines reports the first line that looks like an assignment, but that systemd does not take for one.
+func checkIgnoredLines(text string) error {
+	if exportLine.MatchString(text) {
+		return fmt.Errorf(`%w that begins with "export"`, ErrExport)
+	}
+	for line := range strings.Lines(text) {
+		if !assignment.MatchString(line) && assignment.MatchString(textfile.Clean(line)) {
+			return textfile.Explain(ErrExport, line)
+		}
+	}
+	return nil
 }
 
 // The syntax of systemd.exec(5). A value consists of quoted parts followed by unquoted text, in which quotes are

@@ -1,9 +1,11 @@
 package instance
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"roundtable/test/files"
@@ -73,5 +75,13 @@ func TestEnvironmentOfANamedInstanceWithAMovedHome(t *testing.T) {
 	want := []string{"OF=test"}
 	if got, err := Environment(root, filepath.Join(root, "srv/test")); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestALineThatSystemdIgnoresIsReported(t *testing.T) {
+	for text, want := range map[string]string{"A=\u00a0b\n# \u00a0B=c": "<nil>", "export A=b": "export", "A=b\n\u00a0B=c": "U+00A0"} {
+		if err := checkIgnoredLines(text); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%+q: got %v, want %s", text, err, want)
+		}
 	}
 }
