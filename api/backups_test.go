@@ -86,7 +86,7 @@ func TestADisabledPlanLeavesItsBackupsUnplanned(t *testing.T) {
 		{ID: "proof", Name: fsm.KindVerify},
 	} {
 		p.Every = 3_600_000
-		if _, err := w.PutPlan(t.Context(), p); err != nil {
+		if _, err := w.PutPlan(t.Context(), p, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -102,7 +102,7 @@ func TestBackupMetrics(t *testing.T) {
 		t.Error("backup metrics exist without any backup")
 	}
 	expectMetrics(t, srv, "successful_backups 0", `roundtable_operations_total{kind="backup",outcome="failed"} 0`)
-	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindBackup, Every: 3_600_000, Task: fsm.Task{Copies: fsm.CopiesData}}); err != nil {
+	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindBackup, Every: 3_600_000, Task: fsm.Task{Copies: fsm.CopiesData}}, ""); err != nil {
 		t.Fatal(err)
 	}
 	at, due := fmt.Sprintf("%g", float64(now.Unix())), fmt.Sprintf("%g", float64(now.Unix()+3600))
@@ -181,7 +181,7 @@ func TestBackupAlertsEndWhenFixed(t *testing.T) {
 	w.backUp(t, fsm.CopiesSnapshot, "default")
 	want()
 
-	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "check", Name: fsm.KindSweep, Every: 3_600_000}); err != nil {
+	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "check", Name: fsm.KindSweep, Every: 3_600_000}, ""); err != nil {
 		t.Fatal(err)
 	}
 	want()

@@ -59,26 +59,24 @@ func (w *world) Scan(ctx context.Context, r operations.ScanRequest, key string) 
 	return w.task(ctx, fsm.KindScan, fsm.Task{Repository: r.Repository, Member: r.Member}, r.Limit, r.Queue, key)
 }
 
-func (w *world) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error) {
+func (w *world) PutPlan(ctx context.Context, p fsm.Plan, key string) (uint64, error) {
 	if p.Blocks != 0 {
 		p.DueBlock = 1000 + p.Blocks
 	} else {
 		p.Due = now.Add(cmp.Or(time.Duration(p.Every)*time.Millisecond, time.Hour)).UnixMilli()
 	}
 	p.Task.Repository = cmp.Or(p.Task.Repository, "default")
-	_, err := w.Change(ctx, fsm.PutPlan{Plan: p}, "")
-	return p, err
+	return w.Change(ctx, fsm.PutPlan{Plan: p}, key)
 }
 
-func (w *world) SetPlan(ctx context.Context, id string, disabled bool) error {
+func (w *world) SetPlan(ctx context.Context, id string, disabled bool, key string) (uint64, error) {
 	c := fsm.SetPlan{ID: id, Disabled: disabled}
 	if state, _ := w.View(); state.Plans[id].Blocks != 0 {
 		c.DueBlock = 2000
 	} else {
 		c.Due = now.Add(time.Hour).UnixMilli()
 	}
-	_, err := w.Change(ctx, c, "")
-	return err
+	return w.Change(ctx, c, key)
 }
 
 func (w *world) RunPlan(ctx context.Context, id, key string) (uint64, error) {

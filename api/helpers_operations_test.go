@@ -18,7 +18,7 @@ type operator struct {
 	calls struct {
 		sync.Mutex
 		removed, transfers []string
-		failing            error         // returned by Remove and TransferLeadership
+		failing            error         // returned by RemoveOnce and TransferLeadership
 		limit, queue       time.Duration // of the operation that was started last
 	}
 	unfitFor string // why no member can make a backup
@@ -71,14 +71,14 @@ func (w *world) Cancel(ctx context.Context, id uint64, _ string) (uint64, error)
 	return w.Change(ctx, fsm.FinishOperation{ID: id, Outcome: fsm.Canceled, Reason: "by an operator"}, "")
 }
 
-func (w *world) Remove(ctx context.Context, id string) error {
+func (w *world) RemoveOnce(ctx context.Context, id, key string) error {
 	w.calls.Lock()
 	defer w.calls.Unlock()
 	if w.calls.failing != nil {
 		return w.calls.failing
 	}
 	w.calls.removed = append(w.calls.removed, id)
-	_, err := w.Change(ctx, fsm.RemoveMember{ID: id, Ban: true}, "")
+	_, err := w.Change(ctx, fsm.RemoveMember{ID: id, Ban: true}, key)
 	return err
 }
 

@@ -60,7 +60,7 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, csrError(err)
 	}
-	state, err := r.changeIdempotent(nil, func(ctx context.Context) error {
+	_, err = r.Change(nil, func(ctx context.Context, _ string) (uint64, error) {
 		ctx = cluster.WithActor(ctx, "invite:"+use.ID)
 		for _, c := range commands {
 			// Not the client's idempotency key: a second request with this invite may come from another machine.
@@ -69,14 +69,15 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 				key = joinKey(use, body.CSR)
 			}
 			if _, err := s.cfg.Control.Change(ctx, c, key); err != nil {
-				return err
+				return 0, err
 			}
 		}
-		return nil
+		return s.state().Index, nil
 	})
 	if err != nil {
 		return Response{}, s.rejectInvite(use, err)
 	}
+	state := s.state()
 	key, addresses := s.cfg.Authority.Gossip()
 	joined := wire.Joined{
 		ID: body.ID, Cluster: state.Cluster.Name, Producers: append([]string{}, state.Cluster.Producers...),

@@ -210,7 +210,7 @@ func TestMetricsReference(t *testing.T) {
 	s.cfg.Handshakes = func() map[string]uint64 { return map[string]uint64{"foreign_certificate": 1} }
 	s.cfg.Public = func() *PublicAPI { return &PublicAPI{Requests: map[string]uint64{"node": 1}} }
 	w.backUp(t, fsm.CopiesData, "default")
-	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindSweep, Every: 3_600_000}); err != nil {
+	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindSweep, Every: 3_600_000}, ""); err != nil {
 		t.Fatal(err)
 	}
 	w.change(func(w *world) {

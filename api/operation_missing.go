@@ -65,10 +65,13 @@ func (missingOperations) RunPlan(context.Context, string, string) (uint64, error
 	return 0, errNoOperations()
 }
 
-func (missingOperations) PutPlan(_ context.Context, p fsm.Plan) (fsm.Plan, error) {
-	return p, errNoOperations()
+func (missingOperations) PutPlan(context.Context, fsm.Plan, string) (uint64, error) {
+	return 0, errNoOperations()
 }
 
-func (missingOperations) SetPlan(context.Context, string, bool) error { return errNoOperations() }
-func (missingOperations) OperationReason(uint64) string               { return "" }
-func (missingOperations) PlanReason(string) string                    { return "" }
+func (missingOperations) SetPlan(context.Context, string, bool, string) (uint64, error) {
+	return 0, errNoOperations()
+}
+
+func (missingOperations) OperationReason(uint64) string { return "" }
+func (missingOperations) PlanReason(string) string      { return "" }

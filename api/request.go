@@ -112,14 +112,12 @@ func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
 	})
 }
 
-// changeIdempotent is like Change, for an inherently idempotent action, which needs no key. It returns the resulting
-// state.
-func (r *Request) changeIdempotent(body any, do func(context.Context) error) (state *fsm.State, err error) {
-	_, err = r.Change(body, func(ctx context.Context, _ string) (uint64, error) {
-		err := do(ctx)
-		return r.server.state().Index, err
-	})
-	return r.server.state(), err
+// isRepeated reports whether Change would return the result of an earlier request. A handler must then skip its side
+// effects, and the checks that the first request may have made fail.
+func (r *Request) isRepeated(body any) bool {
+	key, err := r.idempotencyKey(body)
+	_, repeated := control.Repeated(r.server.state(), key)
+	return err == nil && repeated
 }
 
 // awaitLeader waits long enough for an election, so it fails only if the cluster has no majority.

@@ -16,14 +16,24 @@ import (
 // does not bring the member back. Remove fails if the remaining live voters would not form a quorum, or if the state
 // machine rejects the removal, as it does for the holder. A follower forwards the request to the leader. A leader that
 // removes itself transfers the leadership first.
-func (c *Cluster) Remove(ctx context.Context, id string) error {
+func (c *Cluster) Remove(ctx context.Context, id string) error { return c.RemoveOnce(ctx, id, "") }
+
+// removalKeysSince is the first entry version whose members all accept a key in a forwarded removal.
+const removalKeysSince = 13
+
+// RemoveOnce is like Remove, with an idempotency key. Without one, a late repetition would remove the machine that has
+// joined under the same id since.
+func (c *Cluster) RemoveOnce(ctx context.Context, id, key string) error {
+	if state, _ := c.View(); state.VersionInUse() < removalKeysSince {
+		key = ""
+	}
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	index, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
 		if s.leading {
-			return c.removeHere(ctx, id, Actor(ctx))
+			return c.removeHere(ctx, id, Actor(ctx), key)
 		}
-		index, err := c.askLeader(ctx, s, request{Op: opRemove, Member: id, Actor: Actor(ctx)})
+		index, err := c.askLeader(ctx, s, request{Op: opRemove, Member: id, Actor: Actor(ctx), Key: key})
 		if id == c.cfg.ID && (err == nil || refusedWith(err, errBanned)) {
 			c.removed.Store(true)
 			return 0, nil // a removed member may get neither the response nor the entry
@@ -101,9 +111,13 @@ func hasInvite(s *fsm.State, id string) bool {
 	return false
 }
 
-// removeHere removes and bans a member, on the leader. A repetition succeeds, and revokes any newer invite.
-func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, error) {
+// removeHere removes and bans a member, on the leader. A repetition succeeds. It revokes any newer invite, unless it
+// has the same key.
+func (c *Cluster) removeHere(ctx context.Context, id, actor, key string) (uint64, error) {
 	state := c.awaitHandoffEnd(ctx, id)
+	if first, repeated := state.Repeated(key); repeated {
+		return first.Index, first.Err
+	}
 	_, recorded := state.Members[id]
 	s, listed := c.server(id)
 	if !recorded && !listed && !wasMember(state, id) {
@@ -116,7 +130,10 @@ func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, err
 	if o, ok := state.HandoffOf(id); ok {
 		return 0, &fsm.Refusal{Rule: fsm.ErrBusy.Rule, Message: fmt.Sprintf("%s: %s %d from %s to %s involves this member", fsm.ErrBusy.Message, o.Kind, o.ID, o.Handoff.From, o.Handoff.To), Hint: fsm.ErrBusy.Hint}
 	}
-	entry := fsm.Entry{Index: state.Index + 1, At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Actor: actor, Command: fsm.RemoveMember{ID: id, Ban: true}}
+	entry := fsm.Entry{
+		Index: state.Index + 1, At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Actor: actor, Key: key,
+		Command: fsm.RemoveMember{ID: id, Ban: true},
+	}
 	if _, dryRun := state.Apply(entry); recorded && dryRun.Err != nil {
 		return 0, dryRun.Err
 	}

@@ -154,3 +154,28 @@ func (t deafeningTransport) WriteTo(packet []byte, to string) (time.Time, error)
 	}
 	return t.Transport.WriteTo(packet, to)
 }
+
+func TestVirtualARepeatedRemovalRevokesNoNewInvite(t *testing.T) {
+	virtual(t, 3, func(w *world) error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if err := errors.Join(w.makeLeader("m1"), w.put("m1"), w.put("m2"), w.put("m3")); err != nil {
+			return err
+		}
+		follower := w.members["m2"]
+		if err := follower.RemoveOnce(ctx, "m3", "k"); err != nil {
+			return err
+		}
+		invite := fsm.Invite{ID: "i1", Member: "m3", Hash: strings.Repeat("0", 64), Expires: time.Now().Add(time.Hour).UnixMilli()}
+		if _, err := follower.Propose(ctx, fsm.PutInvite{Invite: invite}, ""); err != nil {
+			return err
+		}
+		if err := follower.RemoveOnce(ctx, "m3", "k"); err != nil {
+			return err
+		}
+		if s, _ := w.members["m1"].View(); len(s.Invites) != 1 {
+			return errors.New("the invite is gone")
+		}
+		return nil
+	})
+}

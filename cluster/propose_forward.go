@@ -50,6 +50,7 @@ type request struct {
 	Entry   json.RawMessage `json:"entry,omitempty"`
 	Member  string          `json:"member,omitempty"`
 	Actor   string          `json:"actor,omitempty"` // for opRemove; an entry carries its own actor
+	Key     string          `json:"key,omitempty"`   // for opRemove, likewise
 	Slot    chain.Slot      `json:"slot,omitempty"`  // for opSigned
 	Motion  *motion         `json:"motion,omitempty"`
 	LimitMs int64           `json:"limit_ms"` // how long the sender waits
@@ -211,7 +212,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 		if err := c.checkProposer(from, nil); err != nil {
 			return 0, err
 		}
-		return c.removeHere(ctx, req.Member, req.Actor)
+		return c.removeHere(ctx, req.Member, req.Actor, req.Key)
 	}
 	return 0, fmt.Errorf("unknown request %q", req.Op)
 }

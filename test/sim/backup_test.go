@@ -291,7 +291,7 @@ func (w *world) backups(dice *rand.Rand) error {
 	}
 	begun := time.Now()
 	for _, p := range plans {
-		if _, err := w.someone().operations.PutPlan(context.Background(), p); err != nil {
+		if _, err := w.someone().operations.PutPlan(context.Background(), p, ""); err != nil {
 			return err
 		}
 	}
@@ -316,7 +316,7 @@ func (w *world) backups(dice *rand.Rand) error {
 		w.note("plan %s: fired %d, skipped %d, %s", id, p.Count, p.Skipped, p.Why)
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Plans)) {
-		if err := w.someone().operations.SetPlan(context.Background(), id, true); err != nil {
+		if _, err := w.someone().operations.SetPlan(context.Background(), id, true, ""); err != nil {
 			return err
 		}
 	}

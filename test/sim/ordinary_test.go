@@ -200,7 +200,7 @@ func (d day) bareCluster(t *testing.T) (r dayResult) {
 // planRoutine adds a daily backup, which is first due 15 minutes into the day, and a job for every ten minutes.
 func (w *world) planRoutine() error {
 	plan := fsm.Plan{ID: "daily", Name: fsm.KindBackup, Cron: "15 1 * * *", Task: fsm.Task{Copies: fsm.CopiesSnapshot}}
-	_, errs := w.someone().operations.PutPlan(w.nodes, plan)
+	_, errs := w.someone().operations.PutPlan(w.nodes, plan, "")
 	job := fsm.PutJob{
 		Spec: fsm.JobSpec{
 			ID: "report", Kind: fsm.JobCommand, HasProgram: true, When: fsm.JobSchedule{Every: 600_000},

@@ -148,7 +148,7 @@ func (r *forkRun) setUp() error {
 		{ID: "snap", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesSnapshot, Repository: repository}, Every: every},
 		{ID: "look", Name: fsm.KindVerify, Task: fsm.Task{Repository: repository}, Every: every},
 	} {
-		if _, err := r.someone().operations.PutPlan(context.Background(), p); err != nil {
+		if _, err := r.someone().operations.PutPlan(context.Background(), p, ""); err != nil {
 			return err
 		}
 	}
@@ -294,7 +294,7 @@ func (r *forkRun) checkResult(fork fsm.Operation, healthy []*member) error {
 func (r *forkRun) recover() error {
 	if r.plan.Plans { // they would keep a node busy all the time
 		for _, id := range []string{"data", "snap", "look"} {
-			if err := r.someone().operations.SetPlan(context.Background(), id, true); err != nil {
+			if _, err := r.someone().operations.SetPlan(context.Background(), id, true, ""); err != nil {
 				return err
 			}
 		}

@@ -102,7 +102,7 @@ func (k *week) run(length time.Duration) error {
 	after := func(d time.Duration) func() bool { return func() bool { return time.Since(began) >= d } }
 	for _, kind := range []string{fsm.CopiesSnapshot, fsm.CopiesData} { // both are due during the first local snapshot
 		plan := fsm.Plan{ID: kind, Name: fsm.KindBackup, Cron: "3 1 * * *", Task: fsm.Task{Copies: kind}}
-		if _, err := k.someone().operations.PutPlan(ctx, plan); err != nil {
+		if _, err := k.someone().operations.PutPlan(ctx, plan, ""); err != nil {
 			return err
 		}
 	}

@@ -131,7 +131,7 @@ func TestEnablingAnEnabledPlanPostponesNothing(t *testing.T) {
 	w.head(50)
 	w.s.Plans = map[string]fsm.Plan{"p": w.p}
 	m := newMachine(t, newGroup(w.s, w.peers), "a", incA)
-	if err := m.SetPlan(t.Context(), "p", false); err != nil {
+	if _, err := m.SetPlan(t.Context(), "p", false, ""); err != nil {
 		t.Fatal(err)
 	}
 	s, _ := m.group.View()

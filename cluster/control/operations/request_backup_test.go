@@ -65,7 +65,7 @@ func TestBackupsThatAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := memberWithRepository(t, c.change)
-			if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "p", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Every: 60_000}); err != nil {
+			if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "p", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Every: 60_000}, ""); err != nil {
 				t.Fatal(err)
 			}
 			id, err := c.ask(m)
@@ -88,7 +88,8 @@ func TestPutPlan(t *testing.T) {
 	m := memberWithRepository(t, nil)
 	put := func(p fsm.Plan) (fsm.Plan, error) {
 		p.ID, p.Name, p.Task.Copies = "p", fsm.KindBackup, fsm.CopiesData
-		return m.PutPlan(t.Context(), p)
+		_, err := m.PutPlan(t.Context(), p, "")
+		return m.group.State.Plans[p.ID], err
 	}
 	p, err := put(fsm.Plan{Every: 3_600_000})
 	if err != nil || p.Due != testNow.Add(time.Hour).UnixMilli() || p.Task.Repository != "main" || p.Task.Limit != 0 {
@@ -108,10 +109,10 @@ func TestPutPlan(t *testing.T) {
 	if _, err := put(fsm.Plan{Cron: "0 0 31 2 *"}); !errors.Is(err, fsm.ErrPlan) {
 		t.Errorf("never: %v", err)
 	}
-	if err := m.SetPlan(t.Context(), "p", true); err != nil || !m.group.State.Plans["p"].Disabled {
+	if _, err := m.SetPlan(t.Context(), "p", true, ""); err != nil || !m.group.State.Plans["p"].Disabled {
 		t.Errorf("switched off: %v", err)
 	}
-	if err := m.SetPlan(t.Context(), "p", false); err != nil || m.group.State.Plans["p"].Disabled || m.group.State.Plans["p"].DueBlock != 150 {
+	if _, err := m.SetPlan(t.Context(), "p", false, ""); err != nil || m.group.State.Plans["p"].Disabled || m.group.State.Plans["p"].DueBlock != 150 {
 		t.Errorf("switched on: %v: %+v", err, m.group.State.Plans["p"])
 	}
 	if err := mustSet(t, m.group, fsm.RemovePlan{ID: "p"}); err != nil || len(m.group.State.Plans) != 0 {
@@ -137,11 +138,11 @@ func TestAQueuedBackup(t *testing.T) {
 // TestPlanReason: only a due plan has a reason for not firing.
 func TestPlanReason(t *testing.T) {
 	m := memberWithRepository(t, nil)
-	if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "far", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData, Repository: "far"}, Every: 60_000}); !errors.Is(err, fsm.ErrPlan) || !strings.Contains(err.Error(), "no member has") {
+	if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "far", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData, Repository: "far"}, Every: 60_000}, ""); !errors.Is(err, fsm.ErrPlan) || !strings.Contains(err.Error(), "no member has") {
 		t.Errorf("a plan for a repository that nobody has: %v", err)
 	}
 	for _, id := range []string{"due", "later"} {
-		if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: id, Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Every: 60_000}); err != nil {
+		if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: id, Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Every: 60_000}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -242,7 +243,7 @@ func TestOnlyAStoredPlanKeepsAJitterBeyondItsInterval(t *testing.T) {
 	} {
 		p := stored
 		c.change(&p)
-		if _, err := m.PutPlan(t.Context(), p); !errors.Is(err, c.want) {
+		if _, err := m.PutPlan(t.Context(), p, ""); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}

@@ -27,7 +27,7 @@ func TestARequestOutlastsADifferenceBetweenReports(t *testing.T) {
 		for lasts, wantRefusal := range map[time.Duration]bool{550 * time.Millisecond: false, time.Minute: true} {
 			synctest.Test(t, func(t *testing.T) {
 				m := memberWithRepository(t, nil)
-				if _, err := m.PutPlan(t.Context(), nightlyPlan("")); err != nil {
+				if _, err := m.PutPlan(t.Context(), nightlyPlan(""), ""); err != nil {
 					t.Fatal(err)
 				}
 				head := m.group.Peers()["a"].Report.Head.Slot

@@ -120,7 +120,7 @@ func TestAPlanIsAskedForDowntimeOnlyOnce(t *testing.T) {
 	m := memberWithRepository(t, unequalRelays)
 	wantRefusal := func(p fsm.Plan) {
 		t.Helper()
-		if _, err := m.PutPlan(t.Context(), p); !errors.Is(err, fsm.ErrPlan) {
+		if _, err := m.PutPlan(t.Context(), p, ""); !errors.Is(err, fsm.ErrPlan) {
 			t.Errorf("a plan for the member %q: got %v, want a request for consent", p.Task.Member, err)
 		}
 	}
@@ -131,7 +131,7 @@ func TestAPlanIsAskedForDowntimeOnlyOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRefusal(nightlyPlan("b"))
-	if _, err := m.PutPlan(t.Context(), stored); err != nil {
+	if _, err := m.PutPlan(t.Context(), stored, ""); err != nil {
 		t.Errorf("got %v, want the stored plan to be saved again", err)
 	}
 	m.reconcile(t, &planLeader{Coordinator: m.Coordinator, since: testNow.Add(-time.Hour)})
