@@ -99,7 +99,8 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 			e.operations[o.ID] = sentProgress{progress: progress{outcome: o.Outcome}}
 		}
 	}
-	e.pending.WriteString("retry: 1000\n\n")
+	// A standard client resumes after the last id that it got, so it needs one even if no event follows.
+	fmt.Fprintf(&e.pending, "retry: 1000\nid: %s\n\n", e.cursor)
 	keepAlive := time.NewTimer(keepAliveInterval)
 	defer keepAlive.Stop()
 	for {

@@ -119,7 +119,8 @@ func (s *subscription) any() (e sse, ok bool) {
 				if e.kind != "" {
 					return e, true
 				}
-				continue // the end of retry
+				e = sse{}
+				continue // the end of the opening lines
 			}
 			if name == "" {
 				return sse{kind: "comment", data: value}, true
