@@ -92,6 +92,17 @@ func (l Logs) create(job string, o Output) (*os.File, error) {
 	return os.OpenFile(l.path(job, o), os.O_CREATE|os.O_TRUNC|os.O_RDWR|os.O_APPEND, 0o600)
 }
 
+// dropNewerThan removes a job's output from attempts after a log index.
+func (l Logs) dropNewerThan(job string, index uint64) error {
+	all, err := l.list(job)
+	for _, o := range all {
+		if o.Attempt > index {
+			err = errors.Join(err, os.Remove(l.path(job, o)))
+		}
+	}
+	return err
+}
+
 // attemptLog writes one attempt's output. On a full disk, the output is lost but the attempt continues.
 type attemptLog struct {
 	open func() (*os.File, error) // called at the first write

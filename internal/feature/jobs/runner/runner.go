@@ -73,10 +73,12 @@ func (r *Runner) Run(ctx context.Context) {
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
 	var known map[string]fsm.Job
+	checked := map[string]bool{}
 	for {
 		state, changed := r.cfg.Cluster.View()
 		r.dropLogs(known, state.Jobs)
 		known = state.Jobs
+		r.dropEarlierClustersLogs(state, checked)
 		stopping := cancelGone(launched, state)
 		for id, job := range state.Jobs {
 			if job.Firing == nil || stopping[id] {
@@ -134,6 +136,26 @@ func cancelGone(launched map[uint64]*launchedAttempt, state *fsm.State) (stoppin
 		}
 	}
 	return stopping
+}
+
+// dropEarlierClustersLogs deletes the output that an earlier cluster left in this home, once for each job. An attempt's
+// number is its log index, so that output would count as the newest, and displace this cluster's. checked has the jobs
+// that are done.
+func (r *Runner) dropEarlierClustersLogs(state *fsm.State, checked map[string]bool) {
+	// A state that knows this process also has every attempt that ran here before.
+	caughtUp := state.Members[r.cfg.Member].Incarnation == r.cfg.Incarnation
+	if !caughtUp || r.cfg.Logs == "" {
+		return
+	}
+	for id := range state.Jobs {
+		if checked[id] {
+			continue
+		}
+		checked[id] = true
+		if err := r.cfg.Logs.dropNewerThan(id, state.Index); err != nil {
+			r.cfg.Log.Warn("cannot delete the output that an earlier cluster left", "job", id, logkey.Err, err)
+		}
+	}
 }
 
 // dropLogs deletes the output of removed jobs. Their folders stay: they hold the user's data.
