@@ -136,7 +136,11 @@ func (w *lineWriter) maskedLine() string {
 }
 
 func (w *lineWriter) endLine() {
-	w.log(private.NewOutput(w.maskedLine() + "\n"))
+	line := w.maskedLine()
+	if w.truncated {
+		line += " [cut]"
+	}
+	w.log(private.NewOutput(line + "\n"))
 	w.causes.observe(w.line)
 	if w.err == nil {
 		w.fail(w.onLine(w.line, w.truncated))

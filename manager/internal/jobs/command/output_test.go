@@ -87,7 +87,7 @@ func TestAKeyThatIsCutOffIsNotLogged(t *testing.T) {
 			r := newRig(t)
 			r.command.Output = c.limit
 			r.shell(t.Context(), `printf "%$1s%s\n" 'login ' "$2"`, strconv.Itoa(c.before), testKey)
-			if got, want := strings.TrimSpace(r.log.String()), "login ***"; got != want {
+			if got, want := strings.TrimSpace(r.log.String()), "login *** [cut]"; got != want {
 				t.Errorf("got the log %q, want %q", got, want)
 			}
 		})

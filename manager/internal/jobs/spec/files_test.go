@@ -594,3 +594,13 @@ func TestAMemberThatCannotConfineLeavesACommandToOthers(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedFilesBeyondTheListAreCounted(t *testing.T) {
+	inGroup(t, func(g *group, a, _ *member) {
+		for _, name := range strings.Fields("a b c d e f g h i j") {
+			a.write(name+".toml", `evrey = "1m"`+report)
+		}
+		g.settle()
+		a.expectFaults("a", "b", "c", "d", "e", "f", "g", "h.toml: (and 2 more, see: roundtable logs a) line 1")
+	})
+}
