@@ -69,24 +69,24 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 
 // ShortestGap returns the shortest time between two due times of a cron expression in UTC, or the first gap that is
 // shorter than least. It checks the due times of a day and 366 more, up to a year ahead.
+// If there are none, it returns the longest Duration.
 func ShortestGap(expr string, after time.Time, least time.Duration) (time.Duration, error) {
 	const day, daysPerYear = 24 * time.Hour, 366
-	first, err := Cron(expr, time.UTC, after)
+	at, err := Cron(expr, time.UTC, after)
 	if err != nil {
 		return 0, err
 	}
 	shortest := time.Duration(math.MaxInt64)
-	at := first
 	for range day/max(least, time.Minute) + daysPerYear {
+		if shortest < least || at.Sub(after) > daysPerYear*day {
+			break
+		}
 		next, err := Cron(expr, time.UTC, at)
 		if err != nil {
 			return 0, err
 		}
 		shortest = min(shortest, next.Sub(at))
 		at = next
-		if shortest < least || at.Sub(first) > daysPerYear*day {
-			break
-		}
 	}
 	return shortest, nil
 }
