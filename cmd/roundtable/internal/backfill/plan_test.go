@@ -39,8 +39,10 @@ func TestSelect(t *testing.T) {
 		{"first":301,"last":399,"snapshot":"s"}
 		{"first":300,"last":400,"snapshot":"s"}
 		{"first":300,"last":399}
+		{"first":300,"last":399,"snapshot":"s"} {"first":400,"last":499,"snapshot":"s"}
+		{"first":300,"last":399,"last":499,"snapshot":"s"}
 		300 399 s`)
-	for index, want := range []Range{{2, 199, "", "g", ""}, {200, 299, "s", "", ""}, {}, {}, {}, {}, {}} {
+	for index, want := range []Range{{2, 199, "", "g", ""}, {200, 299, "s", "", ""}, {}, {}, {}, {}, {}, {}, {}} {
 		if got, err := Select(plan, index); got != want || (hint.Of(err) != "") != (want == Range{}) {
 			t.Errorf("range %d: %v, %v", index, got, err)
 		}
