@@ -113,20 +113,31 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// cleanUpHomes runs after an operation. Members that did not finish it return to their previous version and
-// configuration, and Cluster.Overlay is reverted if it failed on a node. Once one member has completed a hard-fork
-// upgrade, all stay on the new version. A member that finished is reverted if it crashed later; in a rollout, one crash
-// reverts all members.
+// RevertedBy reports whether a member that a rolling operation has touched must return to its previous version and
+// configuration if the operation ends with finish. That always holds if it did not finish its step or crashed later. In
+// a rollout, one crash reverts all members.
+func (o Operation) RevertedBy(finish FinishOperation, member string) bool {
+	r := o.Roll
+	_, crashed := r.Crashed[member]
+	if !slices.Contains(r.Done, member) || crashed || (o.Kind == KindRollout && len(r.Crashed) > 0) {
+		return true
+	}
+	blamed := r.Verdict != nil && r.Verdict.Member == member
+	undoesAll := r.Upgrade != nil && r.Upgrade.UndoAll
+	return finish.RevertRest && (blamed || undoesAll)
+}
+
+// cleanUpHomes runs after an operation. It reverts the members that RevertedBy names, and Cluster.Overlay if it
+// failed on a node. Once one member has completed a hard-fork upgrade, all stay on the new version.
 func (s *State) cleanUpHomes(e Entry, o Operation) {
 	r := o.Roll
 	failed := false
 	if o.Kind == KindRestart {
 		return
 	}
+	finish, _ := e.Command.(FinishOperation) // zero if it has expired, or a cancellation has ended it
 	for _, id := range o.touchedMembers() {
-		_, crashed := r.Crashed[id]
-		reverted := crashed || (o.Kind == KindRollout && len(r.Crashed) > 0)
-		if !slices.Contains(r.Members, id) || (slices.Contains(r.Done, id) && !reverted) {
+		if !slices.Contains(r.Members, id) || !o.RevertedBy(finish, id) {
 			continue
 		}
 		failed = !r.OnEvidence || s.evaluateConfig(o, id) || failed

@@ -158,6 +158,10 @@ type FinishOperation struct {
 	Outcome Outcome `json:"outcome"`
 	Reason  string  `json:"reason,omitempty"`
 	Number  int     `json:"number,omitempty"` // current step number, for a rolling operation; version 3
+
+	// RevertRest completes a rollback that has only absent members left: the one that failed its trial and, with
+	// Upgrade.UndoAll, the others that finished their step. They are rolled back when they return. Since version 13.
+	RevertRest bool `json:"revert_rest,omitempty"`
 }
 
 // ExpireOperation ends an operation whose current step is overdue by the proposer's clock.
@@ -184,7 +188,9 @@ func (c StartOperation) minVersion() uint32 {
 		versionIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 
-func (c FinishOperation) minVersion() uint32 { return versionIf(3, c.Number != 0) }
+func (c FinishOperation) minVersion() uint32 {
+	return max(versionIf(3, c.Number != 0), versionIf(13, c.RevertRest))
+}
 
 func (c ExpireOperation) minVersion() uint32 { return versionIf(3, c.Number != 0) }
 

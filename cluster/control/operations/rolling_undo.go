@@ -18,25 +18,16 @@ func (p *rollPlan) undo(fault string) decision {
 		}
 		return p.finish(fsm.Failed, fault)
 	}
-	first := p.failing()
-	gone := []string(nil)
-	if p.millis() > p.since.Add(newLeaderGrace).UnixMilli() { // an absent member is rolled back when it returns
-		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
-		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
-	}
+	first := slices.DeleteFunc(p.failing(), p.isGone)
 	if i := slices.IndexFunc(first, func(id string) bool { return p.state.LeavesCrashedVersion(p.roll, id) }); i >= 0 {
 		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: "+p.rollbackBlocker(first[i]))
 	}
 	left := first
-	if len(left) == 0 && p.roll.Upgrade != nil && p.roll.Upgrade.UndoAll {
-		left = slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].ID == "" || p.previousVersionUnknown(id) })
+	if len(left) == 0 {
+		left = slices.DeleteFunc(p.alsoToUndo(), p.isGone)
 	}
 	if len(left) == 0 {
-		reason := cmp.Or(fault, p.summary())
-		if len(gone) > 0 {
-			reason += "; to be rolled back when it returns: " + strings.Join(gone, ", ")
-		}
-		return p.finish(fsm.Failed, reason)
+		return p.finishRollback(cmp.Or(fault, p.summary()))
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	if len(standbys) == 0 {
@@ -63,6 +54,44 @@ func (p *rollPlan) undo(fault string) decision {
 		}
 	}
 	return p.advanceTo(fsm.StepUndo, p.limit(), fault, target)
+}
+
+// isGone reports whether a rollback goes on without a member. A new leader first waits for the members' reports.
+func (p *rollPlan) isGone(id string) bool {
+	return !p.alive(id) && p.millis() > p.since.Add(newLeaderGrace).UnixMilli()
+}
+
+// alsoToUndo returns the members that have finished their step, if the operator asked to roll back all.
+func (p *rollPlan) alsoToUndo() []string {
+	if p.roll.Upgrade == nil || !p.roll.Upgrade.UndoAll {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
+		return p.state.Members[id].ID == "" || p.previousVersionUnknown(id)
+	})
+}
+
+// finishRollback ends an operation when only absent members are left to roll back, and says what becomes of them.
+func (p *rollPlan) finishRollback(reason string) decision {
+	gone := slices.Concat(p.failing(), p.alsoToUndo())
+	slices.Sort(gone)
+	d := p.finish(fsm.Failed, reason)
+	d.finish.RevertRest = len(gone) > 0 && p.state.Understood(fsm.FinishOperation{RevertRest: true}) == nil
+	var later, never []string
+	for _, id := range slices.Compact(gone) {
+		if p.op.RevertedBy(*d.finish, id) && p.rollbackBlocker(id) == "" {
+			later = append(later, id)
+		} else {
+			never = append(never, id)
+		}
+	}
+	if len(later) > 0 {
+		d.finish.Reason += "; to be rolled back when it returns: " + strings.Join(later, ", ")
+	}
+	if len(never) > 0 {
+		d.finish.Reason += "; not rolled back, because it is not alive: " + strings.Join(never, ", ")
+	}
+	return d
 }
 
 // rollbackBlocker returns why a failed member cannot return to its previous version, or "".
