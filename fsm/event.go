@@ -31,9 +31,17 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Until the log has a version 6 entry, a member may run an older binary, so record
-// must behave like it: store no details, and keep only recent lines.
+// record adds a line to the history, and queues the jobs that it triggers.
 func (s *State) record(e Entry, line Event) {
+	line = s.appendLine(e, line)
+	if s.Level >= detailsVersion {
+		s.queueEvent(line)
+	}
+}
+
+// appendLine adds a line to the history, and returns it as stored. Until the log has a version 6 entry, a member may run
+// an older binary, so appendLine must behave like it: store no details, and keep only recent lines.
+func (s *State) appendLine(e Entry, line Event) Event {
 	line.Index = e.Index
 	line.At = e.At
 	line.By = clip(e.By)
@@ -44,9 +52,9 @@ func (s *State) record(e Entry, line Event) {
 	if s.Level < detailsVersion {
 		line.Data = Details{}
 		s.History = appendBounded(s.History, line, maxHistory)
-		return
+		return line
 	}
 	line.Data = line.Data.clipped()
 	s.History = appendRetaining(s.History, line)
-	s.queueEvent(line)
+	return line
 }

@@ -78,10 +78,23 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 	if c.Joins != 0 {
 		s.History = slices.DeleteFunc(slices.Clone(s.History), func(o Event) bool { return o.Index == last.Index && o.Kind == last.Kind && o.Subject == last.Subject })
 	}
-	s.record(e, Event{
+	line := Event{
 		Kind: c.Name, Subject: c.Subject, Text: c.Text, Since: c.Since, Until: c.Until, Times: c.Times, Data: c.Details,
-	})
+	}
+	if c.onlyUpdates(last) && s.useVersion(silentUpdatesSince) {
+		s.appendLine(e, line)
+		return nil
+	}
+	s.record(e, line)
 	return nil
+}
+
+// silentUpdatesSince is the first entry version in which updating an incident's line triggers no job.
+const silentUpdatesSince = 13
+
+// onlyUpdates reports whether a note rewrites the last line, such as to add its end, and tells of no new occurrence.
+func (c NoteIncident) onlyUpdates(last Event) bool {
+	return c.Joins != 0 && c.Name == last.Kind && max(c.Times, 1) <= max(last.Times, 1)
 }
 
 // Failover returns the reason for a grant that replaces a lost holder.

@@ -63,3 +63,38 @@ func TestFailoverNamesTheLostHolder(t *testing.T) {
 		t.Errorf("%q was lost by %+v", from, history(s))
 	}
 }
+
+func TestAJobRunsOnceForEachTimeThatAnIncidentHappens(t *testing.T) {
+	begins := NoteIncident{Name: ProductionWithheld, Subject: "a", Since: 5000}
+	ends := change(begins, func(c *NoteIncident) { c.Until = 9000 })
+	twice := func(c NoteIncident) NoteIncident { return change(c, func(c *NoteIncident) { c.Times = 2 }) }
+	back := NoteIncident{Name: MemberBack, Subject: "b", Since: 3000, Until: 9000}
+	for name, c := range map[string]struct {
+		on      string
+		version uint32
+		notes   []NoteIncident // each replaces the one before
+		want    int
+	}{
+		"it goes on":          {ProductionWithheld, EntryVersion, []NoteIncident{begins}, 1},
+		"it has ended":        {ProductionWithheld, EntryVersion, []NoteIncident{begins, ends}, 1},
+		"it happened twice":   {ProductionWithheld, EntryVersion, []NoteIncident{begins, ends, twice(begins), twice(ends)}, 2},
+		"a second outage":     {QuorumLost, EntryVersion, []NoteIncident{quorumLost(3000), twice(quorumLost(3000))}, 2},
+		"a return":            {MemberBack, EntryVersion, []NoteIncident{twice(lost("b")), twice(back)}, 1},
+		"a log of version 12": {ProductionWithheld, 12, []NoteIncident{begins, ends}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := walkJob(t, leased(t), putJob(scheduled(JobSchedule{On: c.on})))
+			s.Level = min(s.Level, c.version)
+			m := s.Members["b"]
+			m.EntryVersion = c.version
+			s.Members = withKey(s.Members, "b", m)
+			for _, note := range c.notes {
+				note.Joins = s.Incident(note.Name, note.Subject).Index
+				s = must(t, s, note)
+			}
+			if got := len(s.Jobs["j"].Queue); got != c.want {
+				t.Errorf("got %d runs, want %d", got, c.want)
+			}
+		})
+	}
+}
