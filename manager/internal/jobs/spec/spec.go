@@ -137,11 +137,16 @@ func (j Job) digest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// resolve makes the command's paths absolute. An argument may be any text, such as a line of shell, so only the dot of
+// its leading "./" is replaced.
 func (c *Command) resolve(dir string) {
 	for _, argv := range [][]string{c.Run, c.Remove} {
 		for i, arg := range argv {
-			if (i == 0 && strings.Contains(arg, "/")) || (strings.HasPrefix(arg, "./") && arg != "./") {
+			switch {
+			case i == 0 && strings.Contains(arg, "/"):
 				argv[i] = Path(dir, arg)
+			case strings.HasPrefix(arg, "./") && arg != "./":
+				argv[i] = Path(dir, ".") + strings.TrimPrefix(arg, ".")
 			}
 		}
 	}
