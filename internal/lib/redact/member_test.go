@@ -38,6 +38,29 @@ func TestAKeyIsFoundAfterAnEscapedLineBreak(t *testing.T) {
 	}
 }
 
+func TestAKeyIsFoundAfterAnyEscapeSequence(t *testing.T) {
+	key := "5K" + strings.Repeat("a", 49)
+	password := "PW5" + strings.Repeat("a", 50)
+	for _, before := range []string{"\x1b[31m", "\x1b[0;1m", "\x1b[2K", `\u001b[31m`, "KEY%3A", "%22", "%253A", `\u003d`, `\x3d`} {
+		for name, hide := range map[string]func(string) string{"Text": Text, "Output": Output, "NodeLine": NodeLine} {
+			if got, want := hide(before+key), before+Hidden; got != want {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
+		}
+		if !HasKey(before+key) || !HasKey(before+password) {
+			t.Errorf("HasKey misses a key or a password after %q", before)
+		}
+	}
+	if got := Text("key_" + key); got != "key_"+Hidden {
+		t.Errorf("after an underscore: got %q", got)
+	}
+	for _, public := range []string{"PUB_K1_" + key[:50], "SIG_K1_" + key + "aaa", "SIG_K1_aam" + key} {
+		if got := Output(public); got != public || HasKey(public) {
+			t.Errorf("%s is taken for a private key: got %q", public, got)
+		}
+	}
+}
+
 func TestFieldsHidesOnlySentences(t *testing.T) {
 	Learn(Secrets{Own: []string{secret}})
 	type part struct{ Problem string }

@@ -6,9 +6,9 @@ import (
 )
 
 // nodeKeys matches data that must never be stored: the private part of a signature-provider, a PVT_ key, or a bare WIF
-// key (51 characters, or fewer on a truncated line), which may follow an escaped line break or tab.
-var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|` +
-	`(?:\b|` + escapedSpace + `)` + wifStart + `{20,}`)
+// key (51 characters, or fewer on a truncated line), which may follow an escape sequence. Capture groups are preserved.
+var nodeKeys = regexp.MustCompile(`(KEY:)[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|` +
+	`(\b|` + escape + `)` + wifStart + `{20,}`)
 
 // optionsLine begins the line that lists nodeos' startup options. nodeos masks private keys there, but not other
 // secrets from node.args.
@@ -23,15 +23,7 @@ func NodeLine(s string) string {
 	if before, _, found := strings.Cut(s, optionsLine); found {
 		return before + optionsLine + "***"
 	}
-	return nodeKeys.ReplaceAllStringFunc(s, func(m string) string {
-		if strings.HasPrefix(m, "KEY:") {
-			return "KEY:***"
-		}
-		if strings.HasPrefix(m, `\`) {
-			return m[:len(`\n`)] + "***"
-		}
-		return "***"
-	})
+	return nodeKeys.ReplaceAllString(s, "${1}${2}"+Hidden)
 }
 
 // MayHoldKey reports whether s may contain anything that NodeLine masks. It first looks for certain capital letters:

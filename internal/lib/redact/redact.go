@@ -26,13 +26,15 @@ const (
 
 // The patterns of a private key in the old format (WIF), which has no prefix to look for.
 const (
-	// WIF matches a whole key. In quoted text, a key on a new line follows no word boundary, so the match includes an
-	// escaped line break or tab before the key.
-	WIF = `(?:\b|` + escapedSpace + `)` + wifKey
+	// WIF matches a whole key. After an escape sequence or an underscore, a key follows no word boundary, so the match
+	// includes those.
+	WIF = keyBoundary + wifKey
 
-	escapedSpace = `\\[nrt]`
-	wifStart     = `5[HJK][1-9A-HJ-NP-Za-km-z]`
-	wifKey       = wifStart + `{49}\b`
+	// escape matches the end of an escape sequence: of quoted text, of a URL, or a terminal's color code.
+	escape      = `\\[nrt]|\\x[[:xdigit:]]{2}|\\u[[:xdigit:]]{4}|%(?:25)*[[:xdigit:]]{2}|\[[0-9;]*[mK]`
+	keyBoundary = `(?:\b|_|` + escape + `)`
+	wifStart    = `5[HJK][1-9A-HJ-NP-Za-km-z]`
+	wifKey      = wifStart + `{49}\b`
 )
 
 // Patterns for secrets whose values a member cannot know. Capture groups are preserved.
@@ -44,9 +46,9 @@ var (
 		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
 		`(unrecognised option '[^='\s]*=)[^']*`,
-		`(` + escapedSpace + `)` + wifKey,
+		`(` + keyBoundary + `)` + wifKey,
 		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`, // a wallet's password
-		`PVT_[A-Z0-9]+_[\w+/=-]{20,}|\b` + wifKey,
+		`PVT_[A-Z0-9]+_[\w+/=-]{20,}`,
 	}, "|"))
 	login = regexp.MustCompile(`://[^/\s"]+@`)
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
@@ -81,7 +83,7 @@ var wholeKey = regexp.MustCompile(strings.Join([]string{
 	`rtj1_[\w+/=.-]{40,}`,
 	`AGE-SECRET-KEY-[\w-]{40,}`,
 	`-----BEGIN [A-Z ]*PRIVATE KEY-----`,
-	`\bPW5[1-9A-HJ-NP-Za-km-z]{50}\b`,
+	keyBoundary + `PW5[1-9A-HJ-NP-Za-km-z]{50}\b`,
 	`PVT_[A-Z0-9]{2,3}_[\w+/=-]{40,}`,
 	WIF,
 }, "|"))
