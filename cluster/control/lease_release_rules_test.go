@@ -47,6 +47,8 @@ func TestReasonsToRelease(t *testing.T) {
 		}), ""},
 		"it does not sign for that account": {
 			all(silent, record("a", func(m *fsm.Member) { m.Producers = []string{"other"} })), ""},
+		"a successor does": {all(silent, record("a", func(m *fsm.Member) { m.Producers = []string{"other"} }),
+			func(*scene) { in.successorHasAllAccounts = true }), "9 slots of ours"},
 	}.check(t, base, func(c *scene) string {
 		in.state, in.node, in.now, in.at = c.s, c.node.view, c.slot, c.now()
 		return planRelease(in)

@@ -90,6 +90,7 @@ func rankWith(
 			-CompareBool(a.ID == s.Lease.Holder, b.ID == s.Lease.Holder),
 			CompareBool(peers[a.ID].Report.Stability.Failing(), peers[b.ID].Report.Stability.Failing()),
 			CompareBool(s.Homes[a.ID].Trial.Failed, s.Homes[b.ID].Trial.Failed),
+			CompareBool(lacksAccounts(s, a.ID), lacksAccounts(s, b.ID)),
 			cmp.Compare(lost[a.ID], lost[b.ID]),
 			CompareBool(peers[a.ID].Report.Watch.Tight(), peers[b.ID].Report.Watch.Tight()),
 			CompareBool(hasBackupTask(s, a.ID), hasBackupTask(s, b.ID)),

@@ -17,6 +17,11 @@ func missingAccount(s *fsm.State, id, account string) bool {
 	return len(has) > 0 && !slices.Contains(has, account)
 }
 
+// lacksAccounts reports whether a member is known not to sign for all accounts of the cluster.
+func lacksAccounts(s *fsm.State, id string) bool {
+	return slices.ContainsFunc(s.Cluster.Producers, func(account string) bool { return missingAccount(s, id, account) })
+}
+
 // checkProducers refuses to add an account that a member would not sign for, or to remove one that a member still signs
 // for. Member records list accounts only once a Roundtable upgrade is finalized; until then, only this member (self) is
 // checked.
