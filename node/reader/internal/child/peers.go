@@ -1,6 +1,7 @@
 package child
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,26 +61,50 @@ func (c *child) fillFromAll(ctx context.Context) (problems []string) {
 	return problems
 }
 
+// fill fetches as much of a gap as a reader has at its start and at its end.
 func (c *child) fill(ctx context.Context, peer, address string, gap archive.Range) error {
 	client, err := c.dial(peer, address)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
+	rest := gap
 	for b, err := range client.Final(ctx, gap.First, gap.Last) {
 		if err != nil {
+			return cmp.Or(c.fillBackward(ctx, client, rest), err)
+		}
+		if err := c.keep(ctx, b); err != nil {
 			return err
 		}
-		if err := c.archive.Fill(b); err != nil {
-			return err
-		}
-		// The upload backlog is normally limited by stopping the node, but that does not stop blocks from peers.
-		if err := c.archive.Throttle(ctx); err != nil {
-			return err
-		}
+		rest.First++
 	}
 	c.log.Info("fetched missing blocks", logkey.Peer, peer, "first", gap.First, "last", gap.Last)
 	return nil
+}
+
+// fillBackward fetches the end of a gap whose first block a reader has not sent. Nothing tells where that reader's blocks
+// begin, so it follows the parents of the gap's last block until one is missing. It fails only if it cannot keep a block.
+func (c *child) fillBackward(ctx context.Context, client *firehose.Client, gap archive.Range) error {
+	var b *block.Block
+	for last := range client.Final(ctx, gap.Last, gap.Last) {
+		b = last
+	}
+	for b != nil {
+		if err := c.keep(ctx, b); err != nil || b.Number() == gap.First {
+			return err
+		}
+		b, _ = client.ByID(ctx, b.Parent) // the caller reports why the gap remains
+	}
+	return nil
+}
+
+// keep adds a block from another reader to the archive.
+func (c *child) keep(ctx context.Context, b *block.Block) error {
+	if err := c.archive.Fill(b); err != nil {
+		return err
+	}
+	// The upload backlog is normally limited by stopping the node, but that does not stop blocks from peers.
+	return c.archive.Throttle(ctx)
 }
 
 // askPeers asks other readers for a forked block that this reader never saw.
