@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -154,6 +157,43 @@ func TestPauseAndResumeProduction(t *testing.T) {
 	if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/safely_resume_production?sync=true"); status != 500 ||
 		!strings.HasPrefix(body, "ERROR: safely_resume_production failed: the node is stopped") {
 		t.Errorf("%d %q", status, body)
+	}
+}
+
+// The holder is gone, and only it had our last final block. The route runs on the real controller's handoff.
+func TestResumeGivesUpNoFinalBlock(t *testing.T) {
+	for want, head := range map[int]chain.Slot{http.StatusCreated: slotNow, http.StatusConflict: slotNow - 10} {
+		w := newWorld(t)
+		later := now.Add(time.Minute)
+		w.state.Final = chain.Block{Slot: slotNow - 1, Num: 999, ID: strings.Repeat("f", 64)}
+		for _, id := range []string{"a", "b", "c"} {
+			w.peer(id, func(p *health.Peer) {
+				p.Alive = id == "b"
+				p.Seen = later
+				p.Report.Head.Slot = head
+			})
+		}
+		group := controltest.NewGroup(w.state, w.Peers())
+		w.handoff = control.NewManager(control.Config{
+			Record: w.state.Members["b"], Cluster: group, Now: func() time.Time { return later },
+		}).Handoff
+		group.Before = func(c fsm.Command) error {
+			if _, ok := c.(fsm.StartOperation); !ok || want != http.StatusCreated {
+				t.Errorf("with its head at slot %d, it proposed %+v", head, c)
+			}
+			return nil
+		}
+		group.Admit = func(c fsm.Command) (fsm.Command, error) { // the group has a clock of its own
+			start := c.(fsm.StartOperation)
+			start.Deadline = controltest.Now.Add(time.Second).UnixMilli()
+			return start, nil
+		}
+		s := w.server(t, func(c *Config) { c.Self = "b" })
+		(&process{state: "running"}).attach(s)
+		status, body := callRaw(t, listen(t, s).URL, http.MethodPost, "/v1/safely_resume_production")
+		if status != want || strings.Contains(body, "--give-up-block 999") != (want == http.StatusConflict) {
+			t.Errorf("with its head at slot %d: got %d %q, want %d", head, status, body, want)
+		}
 	}
 }
 
