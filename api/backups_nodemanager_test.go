@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -88,6 +89,23 @@ func TestRestoreSelectsNamedOrNewestBackup(t *testing.T) {
 	}
 	w.apply(t, fsm.ExpireBackup{ID: newest})
 	restored("/v1/restore", old)
+}
+
+func TestRestoreSelectsABackupInARepositoryOfTheMember(t *testing.T) {
+	w := newWorld(t)
+	want := w.backUp(t, fsm.CopiesData, "default")
+	w.backUp(t, fsm.CopiesData, "elsewhere")
+	w.peer("a", func(p *health.Peer) { p.Report.Repositories = []string{"default"} })
+	srv := listen(t, w.server(t))
+	resp := call(t, srv, http.MethodPost, "/v1/restore", "", nil)
+	if got := w.newest().Task; resp.StatusCode != http.StatusAccepted || got.Backup != want {
+		t.Errorf("got %d and %+v, want a restore of %s", resp.StatusCode, got, want)
+	}
+	var m wire.Member
+	call(t, srv, http.MethodGet, "/cluster/members/a", "", &m)
+	if len(m.Repositories) != 1 {
+		t.Errorf("the member shows the repositories %q, want one", m.Repositories)
+	}
 }
 
 // onHost sends a request through the manager's own socket, as root.

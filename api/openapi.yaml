@@ -1768,6 +1768,7 @@ components:
         fence: {type: string, description: "`gate`, or empty for a witness or a reader"}
         version: {type: string, description: Roundtable version}
         node_version: {type: string, description: nodeos version}
+        repositories: {type: array, items: {type: string}, description: "The names of its backup repositories; absent if it has none or has not reported them"}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
         api: {type: string, description: "URL of its API"}
         raft: {type: string}

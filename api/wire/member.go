@@ -52,6 +52,9 @@ type Member struct {
 
 	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps no history
 
+	// Repositories are the names of its backup repositories. They are omitted if it has none or has not reported them.
+	Repositories []string `json:"repositories,omitempty"`
+
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // readers only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 

@@ -106,7 +106,7 @@ func backupShowCommand() *cobra.Command {
 		Use: "show ID", Short: "Show backup details", Args: cobra.ExactArgs(1),
 		Example: "roundtable backup show 20261121-033000-1a2b3c4d", ValidArgsFunction: firstArg(completeBackups),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		id, err := resolveBackup(cmd.Context(), con, cl, args[0], "")
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0], "", newestBackup)
 		if err != nil {
 			return err
 		}

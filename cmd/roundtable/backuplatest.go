@@ -16,9 +16,11 @@ import (
 const latestBackup = "latest"
 
 // resolveBackup returns id, or for latestBackup the ID of the newest good backup of any kind. Commands call it only
-// once, so that they use the backup that the operator confirmed. If a member is specified, backups that its nodeos is
-// known to support are preferred.
-func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
+// once, so that they use the backup that the operator confirmed. If a member is specified, the backups in its
+// repositories are preferred, and choose picks one of them.
+func resolveBackup(
+	ctx context.Context, con *console, cl *client.Client, id, member string, choose backupChooser,
+) (string, error) {
 	if id != latestBackup {
 		return id, nil
 	}
@@ -37,10 +39,33 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, mem
 		if err != nil {
 			return "", err
 		}
-		b = newestReadable(con, preferKeepingHistory(con, list, m), m)
+		b = choose(con, preferReachable(con, list, m), m)
 	}
 	con.err.Line("the latest good backup is %s (%s, in repository %s)", b.ID, b.Kind, b.Repository)
 	return b.ID, nil
+}
+
+// backupChooser picks a backup for a member. The list is not empty, and begins with the newest.
+type backupChooser func(con *console, list []wire.Backup, m wire.Member) wire.Backup
+
+func newestBackup(_ *console, list []wire.Backup, _ wire.Member) wire.Backup { return list[0] }
+
+// newestRestorable prefers backups that keep the member's history, and then those that its nodeos supports.
+func newestRestorable(con *console, list []wire.Backup, m wire.Member) wire.Backup {
+	return newestReadable(con, preferKeepingHistory(con, list, m), m)
+}
+
+// preferReachable returns the backups in the member's repositories, or all backups if none is known to be there.
+func preferReachable(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
+	isElsewhere := func(b wire.Backup) bool { return !slices.Contains(m.Repositories, b.Repository) }
+	reachable := slices.DeleteFunc(slices.Clone(list), isElsewhere)
+	if len(reachable) == 0 {
+		return list
+	}
+	if isElsewhere(list[0]) {
+		con.err.Line("skipping newer backups: %s does not have their repository", m.ID)
+	}
+	return reachable
 }
 
 // newestReadable returns the first backup that the member's nodeos is known to support, or warns and returns list[0].

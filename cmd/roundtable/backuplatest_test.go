@@ -39,3 +39,18 @@ func TestLatestSkipsWhatTheNodeCannotRead(t *testing.T) {
 		t.Errorf("got exit code %d and %q, want a restore of the older snapshot", code, errs)
 	}
 }
+
+func TestLatestIsInARepositoryOfTheMember(t *testing.T) {
+	for _, line := range []string{"restore latest --member b --yes", "verify latest --member b"} {
+		f := newFakeAPI(t)
+		f.on("GET /cluster/members/b", wire.Member{ID: "b", Repositories: []string{"cloud"}})
+		f.on("GET /cluster/backups", []wire.Backup{
+			{ID: "2", State: fsm.BackupDone, Repository: "disk"}, {ID: "1", State: fsm.BackupDone, Repository: "cloud"},
+		})
+		f.answer("POST /cluster/backups/1/"+strings.Fields(line)[0], http.StatusAccepted, wire.Started{Operation: "71"})
+		code, _, errs := command(strings.Fields("backup " + line + " --server " + f.URL)...)
+		if code != 0 || !strings.Contains(errs, "b does not have their repository") {
+			t.Errorf("%s: got exit code %d and %q, want the older backup", line, code, errs)
+		}
+	}
+}

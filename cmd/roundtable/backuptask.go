@@ -38,7 +38,7 @@ With --url, the command reads a repository directly, without a manager.`,
 		if from.url != "" {
 			return verifyDirectly(cmd, con, from, args[0])
 		}
-		id, err := resolveBackup(cmd.Context(), con, cl, args[0], "")
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0], req.Member, newestBackup)
 		if err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ named by --to, which a node can then use as its data folder.`,
 		if from.url != "" {
 			return restoreDirectly(cmd, con, from, args[0], folder)
 		}
-		id, err := resolveBackup(cmd.Context(), con, cl, args[0], req.Member)
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0], req.Member, newestRestorable)
 		if err != nil {
 			return err
 		}
