@@ -1,7 +1,6 @@
 package security
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io/fs"
 	"os"
@@ -104,9 +103,8 @@ func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 		return true
 	}
 	who := accounts{trusted: []uint32{0, s.Uid, uint32(os.Geteuid())}}
-	acl := make([]byte, 4096)
-	if n, err := unix.Getxattr(file, "system.posix_acl_access", acl); err == nil {
-		return who.aclGrantsUntrusted(acl[:n], permission, s.Gid) // with an ACL, the mode's group bits are only a mask
+	if grants, ok := fileaccess.ReadACL(file); ok {
+		return who.aclGrantsUntrusted(grants, permission, s.Gid)
 	}
 	return who.groupHasUntrusted(s.Gid)
 }
@@ -166,43 +164,17 @@ func (a *accounts) groupHasUntrusted(gid uint32) bool {
 	return false
 }
 
-// Tags of a POSIX ACL's entries, from linux/posix_acl.h. x/sys/unix does not define them; they are the same on all
-// architectures.
-const (
-	aclUser        = 0x02
-	aclOwningGroup = 0x04
-	aclGroup       = 0x08
-	aclMask        = 0x10
-)
-
-// aclGrantsUntrusted reports whether a POSIX ACL grants a permission to an untrusted user. An ACL is a version (4
-// bytes) followed by entries of a tag (2 bytes), permissions (2 bytes) and an ID (4 bytes).
-func (a *accounts) aclGrantsUntrusted(acl []byte, permission uint16, owningGroup uint32) bool {
-	type entry struct {
-		tag, perm uint16
-		id        uint32
-	}
-	var entries []entry
-	mask := uint16(0o7)
-	for b := acl[min(4, len(acl)):]; len(b) >= 8; b = b[8:] {
-		e := entry{binary.LittleEndian.Uint16(b), binary.LittleEndian.Uint16(b[2:]), binary.LittleEndian.Uint32(b[4:])}
-		if e.tag == aclMask {
-			mask = e.perm
-		}
-		entries = append(entries, e)
-	}
-	return slices.ContainsFunc(entries, func(e entry) bool {
-		if e.perm&mask&permission == 0 {
+// aclGrantsUntrusted reports whether a POSIX ACL grants a permission to an untrusted user.
+func (a *accounts) aclGrantsUntrusted(grants []fileaccess.Grant, permission uint16, owningGroup uint32) bool {
+	return slices.ContainsFunc(grants, func(g fileaccess.Grant) bool {
+		switch {
+		case g.Permissions&permission == 0:
 			return false
-		}
-		switch e.tag {
-		case aclUser:
-			return !slices.Contains(a.trusted, e.id)
-		case aclOwningGroup:
+		case g.Tag == fileaccess.ACLUser:
+			return !slices.Contains(a.trusted, g.ID)
+		case g.Tag == fileaccess.ACLOwningGroup:
 			return a.groupHasUntrusted(owningGroup)
-		case aclGroup:
-			return a.groupHasUntrusted(e.id)
 		}
-		return false
+		return a.groupHasUntrusted(g.ID)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/fileaccess"
 	"roundtable/test/files"
 )
 
@@ -132,7 +133,7 @@ func TestGroups(t *testing.T) {
 		"for a group without members": {acl([3]uint32{aclGroup, 6, 50}, [3]uint32{aclMask, 7, none}), false},
 		"of no length":                {nil, false},
 	} {
-		if got := who.aclGrantsUntrusted(tc.acl, mayWrite, 1000); got != tc.want {
+		if got := who.aclGrantsUntrusted(fileaccess.ParseACL(tc.acl), mayWrite, 1000); got != tc.want {
 			t.Errorf("an ACL %s: %v", name, got)
 		}
 	}
@@ -223,3 +224,11 @@ func TestMounts(t *testing.T) {
 	}()
 	<-done
 }
+
+// Tags of an ACL's entries.
+const (
+	aclUser        = fileaccess.ACLUser
+	aclOwningGroup = fileaccess.ACLOwningGroup
+	aclGroup       = fileaccess.ACLGroup
+	aclMask        = 0x10
+)

@@ -5,18 +5,32 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 )
 
-// CheckPrivate refuses a file whose mode grants anything to its group or to others, unless the file is Mounted.
+// CheckPrivate refuses a file that grants anything to a group or to other users, unless the file is Mounted.
 func CheckPrivate(path string, info fs.FileInfo) error {
 	mode := info.Mode().Perm()
 	if mode&0o077 == 0 || Mounted(path) {
 		return nil
 	}
+	if mode&0o007 == 0 && hasPrivateACL(path) {
+		return nil
+	}
 	return hint.Withf(fmt.Errorf("others may read %s (mode %04o)", path, mode), "chmod 600 %s", hint.Quote(path))
+}
+
+// hasPrivateACL reports whether a file has an ACL that admits only root and this process's user. systemd gives a
+// service its credentials that way.
+func hasPrivateACL(path string) bool {
+	grants, ok := ReadACL(path)
+	return ok && !slices.ContainsFunc(grants, func(g Grant) bool {
+		isTrusted := g.Tag == ACLUser && (g.ID == 0 || int(g.ID) == os.Geteuid())
+		return g.Permissions != 0 && !isTrusted
+	})
 }
 
 // Mounted reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount controls
