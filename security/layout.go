@@ -12,7 +12,7 @@ import (
 )
 
 // Found sets up a new cluster's credentials: it creates the CA and gossip key in the founder's home, and returns the CA
-// and the gossip key file's content. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt,
+// and the gossip key file's content. It replaces nothing: it reuses the files of an interrupted attempt,
 // and fails if they are inconsistent.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
 	if ca, err = f.loadOrCreateCA(cluster, now); err != nil {
@@ -58,24 +58,33 @@ func (f Files) loadOrCreateCA(cluster string, now time.Time) (*CA, error) {
 }
 
 // Admit creates a member's key and a certificate for the given hosts, and writes the CA's certificate and the gossip
-// key next to them.
+// key next to them. An interrupted attempt may have had other hosts, so a certificate that lacks one is issued again.
 func (c *CA) Admit(f Files, member string, hosts []string, gossipKey []byte, now time.Time) error {
 	key, err := f.MemberKey()
 	if err != nil {
 		return err
 	}
-	cert, err := readOrCreate(f.Cert, func() ([]byte, error) {
+	issue := func() ([]byte, error) {
 		request, err := RequestFor(key, member, hosts)
 		if err != nil {
 			return nil, err
 		}
 		return c.Sign(request, member, MemberLife, now)
-	})
+	}
+	cert, err := readOrCreate(f.Cert, issue)
 	if err != nil {
 		return err
 	}
 	if err := (Issued{Cert: cert, CA: c.Cert()}).Check(key, member, nil, now); err != nil {
 		return fmt.Errorf("%s: %w", f.Cert, err)
+	}
+	if chain, _ := ParseCertificates(cert); len(chain) == 0 || missingHost(chain[0], hosts) {
+		if cert, err = issue(); err != nil {
+			return err
+		}
+		if err := durable.Write(f.Cert, cert); err != nil {
+			return err
+		}
 	}
 	if _, err := readOrCreate(f.CA, func() ([]byte, error) { return c.Cert(), nil }); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
@@ -156,5 +157,22 @@ func remove(t *testing.T, file string) {
 	t.Helper()
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestARerunWithACorrectedHostGetsANewCertificate(t *testing.T) {
+	files, now := InHome(t.TempDir()), time.Now()
+	ca, gossipKey, err := Found(files, "prod", now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, host := range []string{"tpyo.example.org", "bp1.example.org"} {
+		if err := ca.Admit(files, "m1", []string{host}, gossipKey, now); err != nil {
+			t.Fatal(err)
+		}
+		info, _, err := Inspect(files, "m1", now)
+		if err != nil || !slices.Contains(info.Hosts, host) {
+			t.Errorf("got the hosts %q and %v, want %s", info.Hosts, err, host)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -46,13 +47,15 @@ func createAll(host Host, opts Options) error {
 		host.printf("nothing to do: the homes of all %d members are already in %s", len(all), dir)
 		return nil
 	}
+	founded := len(missing) < len(all)
 	founder := all[0]
-	founded := IsComplete(founder.home)
-	if founded { // its CA signs the new members' certificates
-		if _, err := os.Stat(security.InHome(founder.home).CAKey); err != nil {
-			return exit.New(exit.Failed, fmt.Sprintf("the CA's key is not in the home of %s: %v", founder.id, err),
-				"invite further members with: roundtable members add")
+	if founded { // a second CA would give the new homes a cluster of their own
+		i := slices.IndexFunc(all, func(m homeSpec) bool { return m.hasCAKeyOf(all) })
+		if i < 0 {
+			return exit.New(exit.Failed, "the CA's key is not in any of the existing homes in "+dir,
+				"put the first member's home back, or invite further members with: roundtable members add")
 		}
+		founder = all[i]
 	}
 	ca, gossipKey, err := security.Found(security.InHome(founder.home), opts.Cluster, host.Now())
 	if err != nil {
@@ -99,6 +102,20 @@ func createAll(host Host, opts Options) error {
 		host.printf(takeoverNote)
 	}
 	return nil
+}
+
+// hasCAKeyOf reports whether this home has the key of the CA that a complete home trusts.
+func (m homeSpec) hasCAKeyOf(all []homeSpec) bool {
+	own := security.InHome(m.home)
+	_, keyErr := os.Stat(own.CAKey)
+	ca, caErr := os.ReadFile(own.CA)
+	if keyErr != nil || caErr != nil {
+		return false
+	}
+	return slices.ContainsFunc(all, func(other homeSpec) bool {
+		trusted, err := os.ReadFile(security.InHome(other.home).CA)
+		return err == nil && IsComplete(other.home) && bytes.Equal(trusted, ca)
+	})
 }
 
 // planHomes returns the specs of all homes, starting with the founder's.

@@ -190,13 +190,18 @@ func printNextSteps(host Host, m homeSpec) {
 			}
 		}
 	}
+	printPorts(host, m.Options, m.home)
 	name := instance.Of(m.home)
-	if name != instance.Default {
-		host.printf("  Open this instance's ports to the other members: %s", m.Ports())
-	}
 	if _, err := os.Stat("/run/systemd/system"); err == nil && fsutil.SamePath(m.home, name.Home()) {
 		host.printf("  Start it: systemctl enable --now %s", name.Service())
 		return
 	}
 	host.printf("  Start it: roundtable run --home %s", hint.Quote(m.home))
+}
+
+// printPorts names the ports of an instance other than the default one, since init has chosen them.
+func printPorts(host Host, opts Options, home string) {
+	if instance.Of(home) != instance.Default {
+		host.printf("  Open this instance's ports to the other members: %s", opts.Ports())
+	}
 }

@@ -132,7 +132,7 @@ func (m homeSpec) render() []byte {
 	if m.reader {
 		p("# Its node never signs. Its blocks become Firehose files and a gRPC stream: docs/reader.md.")
 		p("reader = true")
-	} else if !m.NoProducer {
+	} else if !m.NoProducer && !m.witness {
 		p("# priority = 10        # a higher priority is preferred when production has to move")
 		p("%snofailover = true    # production moves here only by a handoff", commentUnless(m.Start.NoFailover))
 	}

@@ -64,7 +64,11 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func(
 		return err
 	}
 	if pending {
-		return installPending(ctx, host, opts, in, newFingerprint, stop)
+		if err := installPending(ctx, host, opts, in, newFingerprint, stop); err != nil {
+			return err
+		}
+		printPorts(host, opts, opts.Home)
+		return nil
 	}
 	switch oldFingerprint, err := os.ReadFile(filepath.Join(opts.Home, optionsFile)); {
 	case err != nil:
