@@ -12,15 +12,6 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// Fence is the mechanism that keeps a node without a lease from signing.
-type Fence string
-
-// The supported fencing mechanisms.
-const (
-	FenceGate  Fence = "gate"  // nodeos has no block-signing key and asks the manager's gate
-	FencePause Fence = "pause" // nodeos has the keys (`KEY:`); the manager pauses or kills it. Weaker than FenceGate
-)
-
 // MaxSocketPath is the longest path of a unix socket: sun_path has 108 bytes including the terminating NUL.
 const MaxSocketPath = 107
 
@@ -38,9 +29,8 @@ type Settings struct {
 	AgentName string // "" keeps the template's value
 	Peers     []string
 	Producers []string // replaces the template's producers; empty for an observer
-	Fence     Fence    // "" = FenceGate
 
-	Keys         []string // public keys the gate signs for (FenceGate)
+	Keys         []string // public keys the gate signs for
 	Socket       string   // the gate's unix socket, absolute
 	SignerMillis int      // keosd-provider-timeout; 0 = 1600. nodeos' default of 5 loses blocks (fact 43); a negative value would hang it
 
@@ -59,9 +49,8 @@ type Settings struct {
 
 // Built is a generated config.ini.
 type Built struct {
-	Text     []byte   // has private keys (BLS; K1 under FencePause): write it with mode 0600 and never print it
+	Text     []byte   // has private keys (BLS, and keys for peers): write it with mode 0600 and never print it
 	BLSKeys  []string // public BLS keys in the template; no two members may share one (fact 36)
-	K1Keys   []string // public keys in the template whose private keys nodeos holds (FencePause)
 	Notes    []string // replaced template settings, for the log
 	Replaced []string // the option that each note refers to
 }
@@ -101,9 +90,6 @@ func Build(s Settings) (Built, error) {
 	template, err := ParseINI(s.Template)
 	if err != nil {
 		return Built{}, &ConfigError{Key: "template", Text: "config template, " + errors.Unwrap(err).Error()}
-	}
-	if s.Fence == "" {
-		s.Fence = FenceGate
 	}
 	if s.SignerMillis == 0 {
 		s.SignerMillis = 1600
@@ -148,13 +134,10 @@ func Build(s Settings) (Built, error) {
 			continue
 		case "signature-provider":
 			p, _ := parseProvider(t.Value)
-			switch {
-			case p.bls():
+			if p.bls() {
 				b.BLSKeys = append(b.BLSKeys, strings.TrimRight(p.public, "="))
-			case s.Fence == FenceGate: // Settings.check verified that this is the peer key
+			} else { // Settings.check verified that this is the peer key
 				t = p.forPeers()
-			default:
-				b.K1Keys = append(b.K1Keys, p.public)
 			}
 		default:
 			if i := slices.IndexFunc(owned, func(o Setting) bool { return o.Key == t.Key }); i >= 0 {
@@ -201,11 +184,9 @@ func Build(s Settings) (Built, error) {
 			out = append(out, Setting{Key: l.key, Value: v})
 		}
 	}
-	if s.Fence == FenceGate {
-		for _, key := range s.Keys {
-			// Pass only the socket path. With a URL path appended, nodeos hangs at 100% CPU (fact 47).
-			out = append(out, Setting{Key: "signature-provider", Value: key + "=KEOSD:unix://" + s.Socket})
-		}
+	for _, key := range s.Keys {
+		// Pass only the socket path. With a URL path appended, nodeos hangs at 100% CPU (fact 47).
+		out = append(out, Setting{Key: "signature-provider", Value: key + "=KEOSD:unix://" + s.Socket})
 	}
 	text, err := nodeargs.FormatINI(out)
 	if err != nil {
@@ -261,7 +242,6 @@ func (s Settings) check(template []Setting) error {
 	deepMind := nodeargs.Parse(s.Args).Has("deep-mind")
 	gossipEnabled := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
 	categories := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "http-category-address" })
-	signers := 0
 	for _, t := range slices.Concat(template, s.Extra) {
 		if nodeargs.IsPath(t.Key) {
 			if _, err := nodeargs.Path(t.Value); err != nil {
@@ -272,9 +252,6 @@ func (s Settings) check(template []Setting) error {
 		case "signature-provider":
 			if err := s.checkProvider(t.Value, gossipEnabled); err != nil {
 				return err
-			}
-			if !strings.HasPrefix(t.Value, "PUB_BLS_") {
-				signers++
 			}
 		case "producer-name":
 			if len(s.Producers) == 0 {
@@ -305,22 +282,17 @@ func (s Settings) check(template []Setting) error {
 				"the gate needs it to read nodeos' slot lines", Hint: "put additions in the logging template"}
 		}
 	}
-	if s.Fence == FenceGate && len(s.Keys) > 0 {
+	if len(s.Keys) > 0 {
 		if err := checkSocket(s.Socket); err != nil {
 			return err
 		}
 	}
 	switch {
-	case s.Fence != FenceGate && s.Fence != FencePause:
-		return &ConfigError{Key: "fence", Text: string(s.Fence) + " is unknown", Hint: "use gate or pause"}
 	case len(s.Producers) == 0:
 		return nil
 	case deepMind:
 		return &ConfigError{Key: "deep-mind", Text: "a producing node cannot run deep-mind; nodeos refuses it too", Hint: "run deep-mind on an observer"}
-	case s.Fence == FencePause && signers == 0:
-		return &ConfigError{Key: "signature-provider", Text: "producers are configured, but no signing key is set",
-			Hint: "with fence \"pause\" the template needs `signature-provider = PUB=KEY:...`"}
-	case s.Fence == FenceGate && len(s.Keys) == 0:
+	case len(s.Keys) == 0:
 		return &ConfigError{Key: "signature-provider", Text: "producers are configured, but no signing key is set",
 			Hint: "configure [signer]"}
 	}

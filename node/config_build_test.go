@@ -64,18 +64,8 @@ signature-provider = ` + devPub + `=KEOSD:unix:///run/rt/gate.sock
 	if diff := cmp.Diff(want, string(b.Text)); diff != "" {
 		t.Error(diff)
 	}
-	if !slices.Equal(b.BLSKeys, []string{"PUB_BLS_abc"}) || len(b.K1Keys) != 0 || len(b.Notes) != 3 {
+	if !slices.Equal(b.BLSKeys, []string{"PUB_BLS_abc"}) || len(b.Notes) != 3 {
 		t.Errorf("%+v", b)
-	}
-}
-
-func TestBuildUnderPauseKeepsKeys(t *testing.T) {
-	s := good()
-	s.Fence, s.Keys, s.Socket = FencePause, nil, ""
-	s.Template += "signature-provider = " + devPub + "=KEY:" + devPriv + "\n"
-	b := must[Built](t)(Build(s))
-	if !strings.Contains(string(b.Text), devPub+"=KEY:"+devPriv) || !slices.Equal(b.K1Keys, []string{devPub}) || strings.Contains(string(b.Text), "KEOSD") {
-		t.Error("the key must stay under fence pause")
 	}
 }
 
@@ -85,6 +75,12 @@ func TestBuildRefuses(t *testing.T) {
 		key    string
 		text   string
 	}{
+		"our port is for transactions": {func(s *Settings) {
+			s.Template, s.P2P = "p2p-listen-endpoint = 0.0.0.0:9876:trx\np2p-listen-endpoint = 0.0.0.0:9877\n", "0.0.0.0:9876"
+		}, "p2p-listen-endpoint", "node.p2p"},
+		"our port is taken on every address": {func(s *Settings) {
+			s.Template, s.P2P = "p2p-listen-endpoint = 0.0.0.0:9876:trx\n", "127.0.0.1:9876"
+		}, "p2p-listen-endpoint", "node.p2p"},
 		"k1 key in the template": {func(s *Settings) { s.Template += "signature-provider=" + devPub + "=KEY:" + devPriv }, "signature-provider", "[signer]"},
 		"another keosd":          {func(s *Settings) { s.Template += "signature-provider=" + devPub + "=KEOSD:http://127.0.0.1:6666" }, "signature-provider", "bypass the gate"},
 		"key and no public key":  {func(s *Settings) { s.Template += "signature-provider=KEY:" + devPriv }, "signature-provider", "malformed"},
@@ -125,8 +121,6 @@ func TestBuildRefuses(t *testing.T) {
 		"relative socket":      {func(s *Settings) { s.Socket = "gate.sock" }, "socket", "absolute"},
 		"odd socket":           {func(s *Settings) { s.Socket = "/run/#x" }, "socket", "character"},
 		"no key":               {func(s *Settings) { s.Keys = nil }, "signature-provider", "[signer]"},
-		"pause without key":    {func(s *Settings) { s.Fence = FencePause }, "signature-provider", "KEY"},
-		"unknown fence":        {func(s *Settings) { s.Fence = "wish" }, "fence", "gate or pause"},
 		"endless signer":       {func(s *Settings) { s.SignerMillis = -1 }, "keosd-provider-timeout", "blocks"},
 		"unknown producer":     {func(s *Settings) { s.Producers = nil; s.Template += "producer-name = x\n" }, "producer-name", "node.producers"},
 		"bls by keosd":         {func(s *Settings) { s.Template += "signature-provider = PUB_BLS_x=KEOSD:unix:///x\n" }, "signature-provider", "BLS"},
@@ -219,7 +213,7 @@ func TestBuildForPeers(t *testing.T) {
 	if got := values(t, b.Text, "p2p-auto-bp-peer"); !slices.Equal(got, []string{"proddddd,d.example:9876:blk"}) || !slices.ContainsFunc(b.Notes, func(n string) bool { return strings.Contains(n, "prodcccc") }) {
 		t.Errorf("%q, notes %q", got, b.Notes)
 	}
-	if len(b.K1Keys) > 0 || strings.Contains(Mask(string(b.Text)), peerPriv) {
+	if strings.Contains(Mask(string(b.Text)), peerPriv) {
 		t.Error("the key for peers is one for blocks, or is shown")
 	}
 }

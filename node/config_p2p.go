@@ -34,10 +34,27 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 		}
 		all[match] = endpoint
 	}
+	for i, other := range all[:len(endpoints)] {
+		if i != match && competes(other, ours) {
+			return nil, nil, "", &ConfigError{
+				Key: "p2p-listen-endpoint", Text: fmt.Sprintf("%s needs the port that node.p2p has: nodeos would not start", other),
+				Hint: "give node.p2p in config.toml another port, such as that of an endpoint for blocks",
+			}
+		}
+	}
 	if len(endpoints) == 0 {
 		return all, addresses, note, nil
 	}
 	return all, advertisedAddresses(endpoints, all, addresses), note, nil
+}
+
+// competes reports whether two endpoints cannot both be bound. nodeos tolerates an overlap of IPv4 and IPv6.
+func competes(a, b string) bool {
+	hostA, portA, _ := options.SplitEndpoint(a)
+	hostB, portB, _ := options.SplitEndpoint(b)
+	hasWildcard := hostA == "0.0.0.0" || hostB == "0.0.0.0"
+	hasIPv6 := strings.Contains(hostA+hostB, ":")
+	return netaddr.Same(a, b) || (portA == portB && hasWildcard && !hasIPv6)
 }
 
 // endpointToReplace returns the index of the endpoint that names our address, or else of the first with our port, or

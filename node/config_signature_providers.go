@@ -46,8 +46,6 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
 		}
 		return nil
-	case s.Fence == FencePause:
-		return nil
 	case gossipEnabled && p.kind == "KEY":
 		return s.checkPeerKey(p)
 	}

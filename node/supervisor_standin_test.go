@@ -46,11 +46,12 @@ func TestWithSimnodeos(t *testing.T) {
 	genesis := newGenesis(t)
 	http, p2p := loopback.Address(t), loopback.Address(t)
 	prepare := func() error {
-		b, err := Build(Settings{HTTP: http, P2P: p2p, AgentName: "a", Producers: []string{"eosio"}, Fence: FencePause,
-			Template: "chain-state-db-size-mb = 64\nsignature-provider = " + devPub + "=KEY:" + devPriv + "\n"})
+		b, err := Build(Settings{HTTP: http, P2P: p2p, AgentName: "a", Template: "chain-state-db-size-mb = 64\n"})
 		if err != nil {
 			return err
 		}
+		// There is no gate here, so the node gets its key.
+		b.Text = append(b.Text, "producer-name = eosio\nsignature-provider = "+devPub+"=KEY:"+devPriv+"\n"...)
 		logging, err := BuildLogging(nil)
 		if err != nil {
 			return err
