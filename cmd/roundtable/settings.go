@@ -124,7 +124,8 @@ func configSetCommand() *cobra.Command {
 
 A larger reserve helps if several disks stall at once, but a failover loses every slot in it. A
 fixed lease loses the most on hosts that stall. Change chain_id after a first start with the wrong
-data; at least one node must be on the new chain.
+data; at least one node must be on the new chain. That discards the old chain's record of slots, so
+the command asks first if there is one.
 
 --overlay replaces the config.ini lines for every node. They override each node's own template, and a
 rollout applies them to one node after another. If that would drop a line of the present overlay, or
