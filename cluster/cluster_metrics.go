@@ -85,6 +85,7 @@ func (c *Cluster) Raft() RaftStatus {
 		}
 		if !peer.Alive {
 			peer.Trouble = c.gossip.joinError(id)
+			peer.RejectsGossip = c.gossip.isRejectedBy(id)
 		}
 		s.Peers = append(s.Peers, peer)
 	}

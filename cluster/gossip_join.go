@@ -55,7 +55,11 @@ func (g *gossip) join(ctx context.Context) {
 func (g *gossip) noteJoin(address string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	isThis := func(a string) bool { return a == address }
+	g.answering = slices.DeleteFunc(g.answering, isThis)
+	g.rejecting = slices.DeleteFunc(g.rejecting, isThis)
 	if err == nil {
+		g.answering = append(g.answering, address)
 		delete(g.joinErrors, address)
 		return
 	}
@@ -63,17 +67,48 @@ func (g *gossip) noteJoin(address string, err error) {
 	if _, last, found := strings.Cut(text, "* "); found { // unwrap a single-element multierror
 		text = last
 	}
+	if cause := rejectionCause(text); cause != "" {
+		g.rejecting = append(g.rejecting, address)
+		text = address + " " + cause
+	}
 	g.joinErrors[address] = text
+}
+
+// rejectionCause returns what an error says about a host that was reached; "" for other errors. memberlist has no typed
+// errors, and it closes a stream with another label without a word.
+func rejectionCause(text string) string {
+	switch {
+	case strings.Contains(text, "could decrypt"):
+		return "answers with another gossip key"
+	case strings.Contains(text, "remote state is") && strings.Contains(text, "encrypted"):
+		return "answers, but only one of the two has a gossip key"
+	case strings.HasSuffix(text, "EOF"), strings.HasSuffix(text, "connection reset by peer"):
+		return "accepts the connection and closes it, as a manager with another cluster.name does"
+	}
+	return ""
 }
 
 // joinError returns the last error from contacting a manager; "" if there is none.
 func (g *gossip) joinError(id string) string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	return g.joinErrors[g.addressOf(id)]
+}
+
+// isRejectedBy reports whether the last attempt reached a manager's host, and was refused there.
+func (g *gossip) isRejectedBy(id string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	address := g.addressOf(id)
+	return g.joinErrors[address] != "" && slices.Contains(g.rejecting, address)
+}
+
+// addressOf returns a manager's last known address. The caller holds mu.
+func (g *gossip) addressOf(id string) string {
 	if n := g.nodes[id]; n != nil {
-		return g.joinErrors[n.Gossip]
+		return n.Gossip
 	}
-	return g.joinErrors[g.savedAddresses[id]]
+	return g.savedAddresses[id]
 }
 
 // answeredSkipPeriod is how long to skip a configured address that answered but matches no known manager. Its manager

@@ -91,3 +91,21 @@ func TestAManagerFoundDuringStartupIsSaved(t *testing.T) {
 		t.Errorf("got the saved address %q, want %q", got, want)
 	}
 }
+
+func TestAFounderCountsAnAnswerFromAnotherAddressOfAMember(t *testing.T) {
+	const advertised, alias = "127.0.0.2:9060", "127.0.0.3:9060"
+	g := &gossip{id: "m1", joinErrors: map[string]string{}, live: map[string]memberlist.Node{
+		"m1": {Addr: net.IPv4(127, 0, 0, 1), Port: 9060}, "m2": {Addr: net.IPv4(127, 0, 0, 2), Port: 9060},
+	}}
+	expect := func(when string, join []string, want ...string) {
+		t.Helper()
+		g.cfg.Join = join
+		if got := g.silentJoinAddresses(t.Context()); !slices.Equal(got, want) {
+			t.Errorf("%s: got the silent addresses %q, want %q", when, got, want)
+		}
+	}
+	expect("before an answer", []string{alias}, alias)
+	g.noteJoin(alias, nil)
+	expect("after it", []string{alias, "127.0.0.1:9060"})
+	expect("with one manager for two addresses", []string{advertised, alias}, alias)
+}

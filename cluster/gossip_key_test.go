@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -39,4 +40,29 @@ func keyring(key []byte) [][]byte {
 		return nil
 	}
 	return [][]byte{key}
+}
+
+func TestARejectedJoinNamesItsCause(t *testing.T) {
+	for want, change := range map[string]func(*Config){
+		"another gossip key":   func(c *Config) { c.GossipKeys = [][]byte{bytes.Repeat([]byte{2}, 32)} },
+		"another cluster.name": func(c *Config) { c.Name = "other" },
+	} {
+		t.Run(want, func(t *testing.T) {
+			g := &group{t: t, ca: newCA(t), key: make([]byte, 32), members: map[string]*Cluster{}, configs: map[string]Config{}}
+			founder, stranger := g.config("m1"), g.config("m2")
+			founder.Found = true
+			address := g.start(founder).GossipAddress()
+			defer g.stop("m1")
+			change(&stranger)
+			stranger.Join = []string{address}
+			m2 := g.start(stranger).gossip
+			defer g.stop("m2")
+			m2.mu.Lock()
+			m2.savedAddresses["m1"] = address
+			m2.mu.Unlock()
+			eventually(t, "the cause is known", func() bool {
+				return m2.isRejectedBy("m1") && strings.Contains(m2.joinError("m1"), want)
+			})
+		})
+	}
 }

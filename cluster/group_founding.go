@@ -281,14 +281,26 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 	return foundNow, "all other members have answered, and none is in a group: " + strings.Join(ids, ", ")
 }
 
-// silentJoinAddresses lists the join addresses without a live manager.
+// silentJoinAddresses lists the join addresses without a live manager. A manager may answer at an address that it does
+// not advertise. Such answers count only if there is a further live manager for each, since an address that wrongly
+// leads to this member, or to one that is already counted, answers too.
 func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
-	var list []string
+	var unmatched []string
 	known := slices.Collect(maps.Keys(g.liveAddresses()))
+	own := []string{g.cfg.GossipAdvertise, g.address()}
+	expected := 0
 	for _, a := range g.cfg.Join {
 		if !netaddr.Contains(known, a) && !netaddr.Lookup(ctx, a).Contains(known, a) {
-			list = append(list, a)
+			unmatched = append(unmatched, a)
+		}
+		if !netaddr.Contains(own, a) {
+			expected++
 		}
 	}
-	return list
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if others := len(g.live) - 1; others < expected {
+		return unmatched
+	}
+	return slices.DeleteFunc(unmatched, func(a string) bool { return slices.Contains(g.answering, a) })
 }

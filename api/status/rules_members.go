@@ -32,7 +32,7 @@ func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 		if s.receivesNoGossip(id) {
 			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
 				Detail(", so it cannot be the leader or assess the other members").
-				Detail(": open that port for UDP and TCP, on the other hosts too, or correct manager.advertise").
+				Detail(": %s", s.deafAdvice(id)).
 				Member(id)
 		}
 	}
@@ -226,7 +226,7 @@ func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
 	advice := ""
 	if s.runsUnheard(m.ID) {
 		state = "runs, but its reports do not arrive here"
-		advice = unheardAdvice
+		advice = s.unheardAdvice(m.ID)
 	}
 	d := alerts.Add(wire.AlertMemberDown, "member %s %s", m.ID, state).Member(m.ID)
 	if m.SeenSeconds < 0 {

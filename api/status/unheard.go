@@ -10,8 +10,26 @@ import (
 // probeNoticeTime is longer than gossip's probes take to notice a death.
 const probeNoticeTime = 30 * time.Second
 
-// unheardAdvice is the cure for a member that runsUnheard.
-const unheardAdvice = "check the route between the two hosts, and open the gossip port for UDP and TCP"
+// rejectedAdvice is the cure if gossip arrives, and is refused.
+const rejectedAdvice = "make cluster.name and the gossip key the same on all members"
+
+// unheardAdvice returns the cure for a member that runsUnheard.
+func (s *Snapshot) unheardAdvice(id string) string {
+	if s.server(id).RejectsGossip {
+		return rejectedAdvice
+	}
+	return "check the route between the two hosts, and open the gossip port for UDP and TCP"
+}
+
+// deafAdvice returns the cure for a member that receivesNoGossip.
+func (s *Snapshot) deafAdvice(id string) string {
+	for _, peer := range s.Servers {
+		if peer.RejectsGossip && (id == s.Self || id == peer.ID) {
+			return peer.Trouble + "; " + rejectedAdvice
+		}
+	}
+	return "open that port for UDP and TCP, on the other hosts too, or correct manager.advertise"
+}
 
 // runsUnheard reports whether there is evidence that a member runs, although its reports do not arrive here.
 func (s *Snapshot) runsUnheard(id string) bool {

@@ -27,6 +27,8 @@ type RaftPeer struct {
 	Trouble      string `json:"trouble,omitempty"` // error of the last attempt to reach it
 	Alive        bool   `json:"alive"`             // recently seen in gossip; always true for this member
 	AppliedIndex uint64 `json:"applied_index"`
+	// RejectsGossip means that its gossip port is reachable, but refuses this member. Trouble says how.
+	RejectsGossip bool `json:"rejects_gossip,omitempty"`
 }
 
 // RaftSnapshot is one raft snapshot on disk.
