@@ -86,6 +86,12 @@ func (h hostResolver) advertised(bind, advertise string) (ip string, port int, n
 	return candidates[0].String(), port, why, nil
 }
 
+// CheckGossipAddress returns an error if a member with this raft folder would find no address to advertise.
+func CheckGossipAddress(ctx context.Context, dir, bind, advertise string) error {
+	_, _, _, err := systemHosts(ctx, newDNSCache(dir, quiet)).advertised(bind, advertise)
+	return err
+}
+
 // reachable returns this machine's addresses that others could reach: the IPv4 ones if there are any.
 func (h hostResolver) reachable() ([]net.IP, error) {
 	own, err := h.own()

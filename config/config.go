@@ -82,8 +82,8 @@ type Manager struct {
 	OwnSettings []string `toml:"own_settings" change:"live"`
 }
 
-// Cluster is what the founder writes into the cluster's state when it creates the cluster. Later edits of this section
-// do not change that state.
+// Cluster is what the founder writes into the cluster's state when it creates the cluster. Later, `name` and
+// `no_producer` cannot be changed, and `producers` needs `roundtable config set` too.
 type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
@@ -170,7 +170,8 @@ type Finalizer struct {
 	KeyFile string `toml:"key_file" change:"manager" secret:"file" shared:"finalizer,loose"`
 }
 
-// Lease is how far ahead the holder may sign. This section is used only when the cluster is created.
+// Lease is how far ahead the holder may sign. This section is used only when the cluster is created. A
+// later edit is refused, unless it matches the cluster's value, or longer raft timeouts need more slots.
 type Lease struct {
 	// maximum reserve, or length of a fixed lease, in slots of 500 ms; each slot above 4 also adds one slot to the
 	// usual reserve; to change it in a running cluster, use `roundtable config set slots=N`

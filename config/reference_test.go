@@ -39,6 +39,8 @@ const referenceHead = `# Configuration: config.toml
   - ` + "`live`" + `: immediately.
   - ` + "`node`" + `: when the node next starts. A [rollout](../operate.md#change-nodeos-configuration) restarts it.
   - ` + "`manager`" + `: after ` + "`roundtable reload`" + `, which keeps nodeos running. Until then, the member has a warning.
+- A setting that cannot take effect is [refused](../operate.md#change-configtoml), such as a key that this member's role
+  never reads, or one of a feature whose switch is missing. A key may always repeat its default.
 - Secrets go in separate files.
 `
 

@@ -19,7 +19,7 @@ type unusedKeys struct {
 
 func (c *Config) listUnusedKeys() []unusedKeys {
 	list := []unusedKeys{
-		{[]string{"manager.priority", "manager.nofailover"}, !c.MaySign(), "this member never signs", ""},
+		{[]string{"manager.priority", "node.fence"}, !c.MaySign(), "this member never signs", ""},
 		{[]string{"manager.agent_check_role"}, !c.set["manager.agent_check"], "no agent-check is served", "set manager.agent_check"},
 		{[]string{"cluster.outside_apis", "lease.fixed"}, c.Cluster.NoProducer, "this cluster has no producer", ""},
 		{[]string{"signer.url"}, c.Signer.Kind == "file", "the keys come from a file", `set signer.kind = "keosd"`},

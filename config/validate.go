@@ -110,6 +110,9 @@ func (c *Config) checkManager(found *problems) {
 	if m.Home == "" {
 		found.add(c, "manager.home", "set it to the folder for this manager's files", "is missing")
 	}
+	if s := c.APISocket(); !c.MaySign() && len(s) > maxSocketPath { // the gate's socket is longer
+		found.add(c, "manager.home", "choose a shorter home", "the API's socket %s has %d characters, the system's limit is %d", s, len(s), maxSocketPath)
+	}
 	c.checkOneOf(found, "manager.log_level", m.LogLevel, "debug", "info", "warn", "error")
 	if m.StopDelay < 0 || m.StopDelay.D() > maxStopDelay {
 		found.add(c, "manager.stop_delay", "allow two or three load balancer check intervals, such as 10s", "must be 0s to %s", maxStopDelay)
@@ -254,7 +257,9 @@ func (c *Config) checkNode(found *problems) {
 	if _, err := exec.LookPath(n.Path); err != nil {
 		found.add(c, "node.path", "use the full path of the nodeos binary", "cannot be started: %v", err)
 	}
-	c.checkOneOf(found, "node.fence", n.Fence, "gate", "pause")
+	if c.MaySign() && n.Fence != "gate" { // on other members, Ineffective reports it
+		found.add(c, "node.fence", "remove it: the only value is gate", "is not a recognized value")
+	}
 	if n.ConfigTemplate != "" {
 		c.checkReadable(found, "node.config_template", n.ConfigTemplate, false)
 		c.checkTemplate(found)
@@ -294,10 +299,10 @@ func (c *Config) checkNode(found *problems) {
 	if !c.MaySign() {
 		return // this member has no gate
 	}
-	if n.Fence == "gate" && slices.ContainsFunc(n.Args, setsBlockSigner) {
+	if slices.ContainsFunc(n.Args, setsBlockSigner) {
 		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: nodeos may sign only through the gate")
 	}
-	if s := c.Socket(); n.Fence == "gate" && len(s) > maxSocketPath {
+	if s := c.Socket(); len(s) > maxSocketPath {
 		found.add(c, "manager.home", "choose a shorter home", "the gate's socket %s has %d characters, the system's limit is %d", s, len(s), maxSocketPath)
 	}
 }
@@ -311,9 +316,6 @@ func setsBlockSigner(arg string) bool {
 func (c *Config) checkSigner(found *problems) {
 	s := c.Signer
 	c.checkOneOf(found, "signer.kind", s.Kind, "file", "keosd")
-	if c.Node.Fence != "gate" {
-		return
-	}
 	if s.Timeout.D() < 10*time.Millisecond || s.Timeout.D() > maxSignerTimeout {
 		found.add(c, "signer.timeout",
 			"the default is 300ms: a signer that takes over 400 ms makes the holder give up the lease",

@@ -121,7 +121,6 @@ func TestRefusals(t *testing.T) {
 		change func(*config.Config)
 		want   string
 	}{
-		"fence pause":      {func(c *config.Config) { c.Manager.Witness, c.Node.Fence = false, "pause" }, "gate"},
 		"every interface":  {func(c *config.Config) { c.Manager.Raft = "0.0.0.0:9070" }, "advertise"},
 		"no key file":      {func(c *config.Config) { c.Manager.Witness = false; c.Signer.KeyFile = "/nowhere/keys" }, "/nowhere/keys"},
 		"the port is used": {func(c *config.Config) { c.Manager.API = "256.0.0.1:1" }, "manager.api"},

@@ -17,8 +17,8 @@ import (
 
 // reloader watches config.toml while the manager runs. It reads and validates the file as a whole, with the startup
 // environment and flags taking precedence. An invalid file is rejected entirely: the log and an alarm report the
-// problem, and the previous configuration stays in effect. In a valid file, each key's class determines when it takes
-// effect (config.Class):
+// problem, and the previous configuration stays in effect. So is a file with a new setting that cannot take effect.
+// Otherwise each key's class determines when it takes effect (config.Class):
 //
 //   - live: the current configuration is replaced, and onLive is called;
 //   - node: likewise, but onNode is called, which rolls the change out to the node;
@@ -32,6 +32,7 @@ type reloader struct {
 	ok                atomic.Bool                   // reported as health.Report.ConfigOK
 	invalid           atomic.Bool                   // the file was rejected
 	backupFileMissing atomic.Bool                   // a file for backup operations is missing
+	check             func(*config.Config) error    // returns the settings that cannot take effect
 	onLive            func(old, now *config.Config) // called by run's goroutine
 	onNode            func(now *config.Config)      // likewise
 	raise             func(fsm.RaiseAlarm)
@@ -41,10 +42,10 @@ type reloader struct {
 	missing           string   // the last reported missing backup resource, or ""
 }
 
-func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
-	raise func(fsm.RaiseAlarm), log *slog.Logger,
+func newConfigReloader(c *config.Config, check func(*config.Config) error, onLive func(old, now *config.Config),
+	onNode func(now *config.Config), raise func(fsm.RaiseAlarm), log *slog.Logger,
 ) *reloader {
-	r := &reloader{started: c, onLive: onLive, onNode: onNode, raise: raise, log: log}
+	r := &reloader{started: c, check: check, onLive: onLive, onNode: onNode, raise: raise, log: log}
 	r.current.Store(c)
 	r.pending.Store(&[]string{})
 	return r
@@ -105,11 +106,8 @@ func (r *reloader) reload() error {
 	if err != nil {
 		return err
 	}
-	if id := r.started.Manager.ID; file.Manager.ID != id { // never apply another member's configuration
-		return &config.Problem{
-			File: file.File(), Key: "manager.id", Value: file.Manager.ID, Message: "this member is " + id,
-			Hint: "restore this member's own config.toml",
-		}
+	if err := r.newProblems(file); err != nil {
+		return err
 	}
 	if r.lastProblem != "" {
 		r.lastProblem = ""
@@ -138,6 +136,16 @@ func (r *reloader) reload() error {
 	r.reportWarnings(file)
 	r.reportMissing()
 	return nil
+}
+
+// newProblems returns the file's settings that cannot take effect, except those that the manager started with: they
+// must not block every other change.
+func (r *reloader) newProblems(file *config.Config) error {
+	atStart := config.Problems(r.check(r.started))
+	isOld := func(p *config.Problem) bool {
+		return slices.ContainsFunc(atStart, func(old *config.Problem) bool { return *old == *p })
+	}
+	return joinProblems(slices.DeleteFunc(config.Problems(r.check(file)), isOld))
 }
 
 // reportWarnings logs each of the file's warnings once, until it goes away.

@@ -3,6 +3,7 @@ package manager
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -57,7 +58,10 @@ func newReloading(t *testing.T) *reloading {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.reloader = newConfigReloader(c,
+	check := func(file *config.Config) error {
+		return errors.Join(storedFacts{member: c.Manager.ID}.check(file, nil), file.Ineffective())
+	}
+	r.reloader = newConfigReloader(c, check,
 		func(old, now *config.Config) {
 			r.done = append(r.done, fmt.Sprintf("live %q", old.Changes(now, config.Live)))
 		},
@@ -105,8 +109,10 @@ func TestReload(t *testing.T) {
 		{"all back", nil, `live ["manager.nofailover"]; node ["--max-clients" "7"]`, "",
 			"level=INFO msg=\"configuration changed\" keys=manager.nofailover\nlevel=INFO msg=\"configuration of the node changed\" keys=node.args\n" +
 				"level=INFO msg=\"no configuration changes are waiting for this manager's next start\"\n"},
-		{"live ones that may stand only with one that takes a start", []string{`"--max-clients", "7"`, `"--signature-provider=EOS1=KEY:5Ksecret"`, "[node]", "[node]\nfence = \"pause\"", "priority = 1", "priority = 5"}, "", "node.fence manager.priority node.args",
-			"level=INFO msg=\"changed configuration waits for this manager's next start\" keys=\"node.fence, manager.priority, node.args\"\n"},
+		{"live ones that may stand only with one that takes a start", []string{"[cluster]", "[reader]\nmax_streams = 5\nauth = false\n[cluster]", "priority = 1", "reader = true"}, "",
+			"manager.reader reader.store reader.listen manager.priority reader.auth reader.chain_name reader.max_streams",
+			"level=INFO msg=\"changed configuration waits for this manager's next start\" keys=\"manager.reader, reader.store, reader.listen, manager.priority, reader.auth, reader.chain_name, reader.max_streams\"\n"},
+		{"one that cannot take effect", []string{"[cluster]", "[notify]\nseverity = \"info\"\n[cluster]"}, "", "", "refused"},
 		{"an address for another one", []string{`stop_timeout = "1m"`, "stop_timeout = \"1m\"\np2p = \"127.0.0.1:9070\"", "[manager]", "[manager]\nraft = \"127.0.0.1:9876\"", "priority = 1", "priority = 5"},
 			`live ["manager.priority"]`, "manager.raft node.p2p", "level=INFO msg=\"configuration changed\" keys=manager.priority\nlevel=INFO msg=\"changed configuration waits for this manager's next start\" keys=\"manager.raft, node.p2p\"\n"},
 	} {
@@ -144,7 +150,7 @@ func TestReloadMissing(t *testing.T) {
 	if err != nil {
 		t.Fatalf("it does not start: %v", err)
 	}
-	r.reloader = newConfigReloader(c, r.onLive, r.onNode, r.raise, r.reloader.log)
+	r.reloader = newConfigReloader(c, r.check, r.onLive, r.onNode, r.raise, r.reloader.log)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.run(ctx); err != nil {
@@ -278,7 +284,7 @@ func TestRunningManagerReloads(t *testing.T) {
 	if err := PermitFounding(home); err != nil {
 		t.Fatal(err)
 	}
-	text := fmt.Sprintf("[manager]\nid = \"w1\"\nwitness = true\napi = %q\nraft = %q\ngossip = %q\npriority = 1\nlog_level = \"info\"\n[cluster]\nname = \"t\"\nproducers = [\"bp\"]\n[tls]\nhosts = [\"bp1.example\"]\n",
+	text := fmt.Sprintf("[manager]\nid = \"w1\"\nwitness = true\napi = %q\nraft = %q\ngossip = %q\nnofailover = false\nlog_level = \"info\"\n[cluster]\nname = \"t\"\nproducers = [\"bp\"]\n[tls]\nhosts = [\"bp1.example\"]\n",
 		loopback.Address(t), loopback.Address(t), loopback.Address(t))
 	edit := func(pairs ...string) {
 		t.Helper()
@@ -321,15 +327,16 @@ func TestRunningManagerReloads(t *testing.T) {
 			}
 		}
 	}
-	priority := func(n int) func(s *fsm.State) bool {
-		return func(s *fsm.State) bool { m, ok := s.Members["w1"]; return ok && m.Priority == n }
+	noFailover := func(want bool) func(s *fsm.State) bool {
+		return func(s *fsm.State) bool { m, ok := s.Members["w1"]; return ok && m.NoFailover == want }
 	}
-	until("the record", priority(1))
-	edit("priority = 1", "priority = 2", `"info"`, `"debug"`, `["bp1.example"]`, `["bp1.example", "lb.example"]`, "[cluster]", "[lease]\nslots = 5\n[cluster]")
-	until("another priority", priority(2))
-	edit("priority = 1", "priority = 3", `"info"`, `"debug"`, `["bp1.example"]`, `["bp1.example", "lb.example"]`, "[cluster]", "[lease]\nslots = 5\n[cluster]")
-	until("and again: what came with the former one is done", priority(3))
-	if level.Level() != slog.LevelDebug || !slices.Equal(live.m.reload.Pending(), []string{"lease.slots"}) || live.m.config().Lease.Slots != 4 {
+	until("the record", noFailover(false))
+	changes := []string{`"info"`, `"debug"`, `["bp1.example"]`, `["bp1.example", "lb.example"]`, "[cluster]", "[raft]\ntrailing_logs = 99\n[cluster]"}
+	edit(append(changes, "nofailover = false", "nofailover = true")...)
+	until("another setting", noFailover(true))
+	edit(changes...)
+	until("and again: what came with the former one is done", noFailover(false))
+	if level.Level() != slog.LevelDebug || !slices.Equal(live.m.reload.Pending(), []string{"raft.trailing_logs"}) || live.m.config().Raft.TrailingLogs == 99 {
 		t.Errorf("log level %s, %q wait", level.Level(), live.m.reload.Pending())
 	}
 	for deadline := time.Now().Add(30 * time.Second); !slices.Contains(live.m.certs.Status().Hosts, "lb.example"); {
@@ -338,7 +345,7 @@ func TestRunningManagerReloads(t *testing.T) {
 		}
 		<-time.After(10 * time.Millisecond)
 	}
-	edit("priority = 1", "priority = high")
+	edit("nofailover = false", "nofailover = maybe")
 	until("the alarm", func(s *fsm.State) bool {
 		return slices.ContainsFunc(s.History, func(e fsm.Event) bool {
 			return e.Kind == "alarm.config" && e.Subject == "w1" && e.Details().Cause == fsm.CauseConfigInvalid && strings.Contains(e.Text, "config.toml")

@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,12 +15,8 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
-	"roundtable/manager/nodeupdate"
-	"roundtable/node"
-	"roundtable/security"
-	"roundtable/textfile"
+	"roundtable/manager"
 )
 
 // configCheckResult is the machine-readable output of config check.
@@ -41,7 +38,8 @@ type configProblem struct {
 func configCheckCommand() *cobra.Command {
 	cmd := local(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
-		Long: `Reads the home's config.toml, or FILE, as a manager does at startup, and lists every problem. It
+		Long: `Reads the home's config.toml, or FILE, as a manager does at startup, and lists every problem.
+Like reload, it also refuses settings that cannot take effect, of which a start only warns. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
 those in the service's environment file. The exit code is 0 for a valid file and 1 otherwise.
 Warnings do not change it; the JSON output lists them under "warnings", and the checks that
@@ -74,13 +72,10 @@ nodeos' own options: a rollout tries those on a standby first.`,
 }
 
 func checkConfig(ctx context.Context, con *console, file string) error {
-	c, problems := doctor.Validate(file)
+	var findings manager.Findings
+	c, problems := config.Load(file, os.Environ(), nil)
 	if problems == nil {
-		problems = errors.Join(checkOwnConfig(ctx, c), doctor.CheckKeyFiles(c), checkLastResortKey(c), checkDataFolders(c))
-	}
-	var doubt *config.Problem
-	if problems == nil {
-		doubt, problems = checkTemplateEdits(ctx, con, c)
+		findings, problems = manager.Preflight(ctx, c, manager.AtConfigCheck, con.now())
 	}
 	verdict := configCheckResult{File: file, OK: problems == nil, Problems: []configProblem{}}
 	for _, p := range config.Problems(problems) {
@@ -88,10 +83,10 @@ func checkConfig(ctx context.Context, con *console, file string) error {
 	}
 	if verdict.OK {
 		verdict.Warnings = configWarnings(c, con.environment.Err)
-		if doubt != nil {
+		for _, doubt := range findings.Doubts {
 			verdict.Warnings = append(verdict.Warnings, configProblem{doubt.Key, doubt.Error(), doubt.Hint})
 		}
-		verdict.NotChecked = skippedChecks(c, con.environment.Err)
+		verdict.NotChecked = slices.Concat(findings.NotChecked, skippedChecks(c, con.environment.Err))
 	}
 	err := con.showValue(verdict, func(w *term.Printer) {
 		if !verdict.OK {
@@ -106,84 +101,6 @@ func checkConfig(ctx context.Context, con *console, file string) error {
 		}
 	})
 	return cmp.Or(problems, err)
-}
-
-// checkOwnConfig rejects a config.toml that belongs to another member.
-func checkOwnConfig(ctx context.Context, c *config.Config) error {
-	id := memberOfHome(ctx, c)
-	if id == "" || id == c.Manager.ID {
-		return nil
-	}
-	return &config.Problem{
-		File: c.File(), Key: "manager.id", Value: c.Manager.ID,
-		Message: fmt.Sprintf("this is the home of member %q", id),
-		Hint:    "restore this member's own config.toml; to copy settings, use home export and home import",
-	}
-}
-
-// memberOfHome gets a home's member ID from its certificate or, without TLS, from its running manager; "" if unknown.
-func memberOfHome(ctx context.Context, c *config.Config) string {
-	if c.Plain() {
-		o, _ := localOverview(ctx, c.Manager.Home)
-		return o.Member
-	}
-	text, _ := textfile.Read(c.TLS.Cert) // config.Load and doctor report an unusable file
-	if certs, _ := security.ParseCertificates(text); len(certs) > 0 {
-		return certs[0].Subject.CommonName
-	}
-	return ""
-}
-
-// checkLastResortKey checks the key used to unregister a stalled producer. A manager starts even without that key.
-func checkLastResortKey(c *config.Config) error {
-	if c.LastResort.MissedRounds == 0 {
-		return nil
-	}
-	return doctor.CheckKeyFile(c, "last_resort.key_file", c.LastResort.KeyFile)
-}
-
-// checkDataFolders rejects a file with which the service would not start, because the node would miss its data.
-func checkDataFolders(c *config.Config) error {
-	refusal, refused := errors.AsType[*node.ConfigError](nodeupdate.CheckFolders(c))
-	if !refused {
-		return nil
-	}
-	if _, err := nodeupdate.PreviewStart(c); err == nil { // a start also applies the edits of nodeos.ini
-		return nil
-	}
-	return &config.Problem{File: c.File(), Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
-}
-
-// checkTemplateEdits rejects edits of nodeos.ini that the manager rejects. They are only a doubt if the chain could not
-// be asked, or if the file is a candidate outside the home, which may come with a new nodeos.ini.
-func checkTemplateEdits(ctx context.Context, con *console, c *config.Config) (doubt *config.Problem, err error) {
-	if !c.HasNode() {
-		return nil, nil
-	}
-	certain, err := nodeupdate.CheckTemplate(ctx, c, con.now())
-	if moved := checkEditedFolders(c); moved != nil && (err == nil || !certain) {
-		certain = true
-		err = moved
-	}
-	refusal, refused := errors.AsType[*node.ConfigError](err)
-	if !refused {
-		return nil, nil
-	}
-	template, _ := c.Template()
-	problem := &config.Problem{File: template, Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
-	if certain && fsutil.SamePath(filepath.Dir(c.File()), c.Manager.Home) {
-		return nil, problem
-	}
-	return problem, nil
-}
-
-// checkEditedFolders returns the refusal of an option such as blocks-dir, with which the node would miss its data.
-func checkEditedFolders(c *config.Config) error {
-	_, err := nodeupdate.PreviewStart(c)
-	if refusal, refused := errors.AsType[*node.ConfigError](err); refused && strings.HasSuffix(refusal.Key, "-dir") {
-		return refusal
-	}
-	return nil
 }
 
 // configWarnings returns the warnings for a valid file. envErr is the error from reading the environment file.

@@ -68,7 +68,10 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	p.write("node/data/state/shared_memory.bin", "state")
 	expect("with data", missing)
 	p.write("nodeos.ini", "this is no option")
-	expect("with a broken nodeos.ini", missing)
+	if code, _, errs := command("config", "check", "--home", p.home); code != exit.Failed || !strings.Contains(errs, "nodeos.ini") {
+		t.Errorf("with a nodeos.ini that fails the first start: got exit code %d and %q, want a refusal", code, errs)
+	}
+	p.write("nodeos.ini", "")
 	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot /gone/snapshot.bin"]}`)
 	expect("once it has been applied", "")
 	p.write("backup/bootstrap.json", `{"applied": [`)

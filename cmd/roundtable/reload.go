@@ -41,7 +41,8 @@ func reloadCommand() *cobra.Command {
 what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
 and voting. A change to its configuration is left to a rollout, and the command says so.
 
-Nothing is stopped if the installed program refuses config.toml. The command returns when the member
+The installed program first runs the checks of roundtable config check. If it refuses anything,
+nothing is stopped, and the exit code is 1. Otherwise the command returns when the member
 is as healthy as it was before. A change to the service's environment needs a restart instead.
 To change nodeos' configuration on all members, use roundtable rollout.`,
 		Example: "roundtable reload --home /var/lib/roundtable",
@@ -55,13 +56,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 				"run this on the member's host, with sudo and its --home; if its manager is too old to reload, restart it")
 		}
 		var bootstrapErr error
-		if c, err := loadConfig(home); err == nil { // the keeper rejects an invalid file
-			if err := checkOwnConfig(ctx, c); err != nil {
-				return err
-			}
-			if err := nodeupdate.CheckFolders(c); err != nil {
-				return err
-			}
+		if c, err := loadConfig(home); err == nil { // the keeper checks the file, with the service's own rights
 			if err := doctor.BootstrapWarning(c); err != nil {
 				con.err.Line("warning: %s", hint.Format(hint.Split(err)))
 			}
@@ -75,7 +70,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 		check := strictestCheck(ctx, cl)
 		warnAboutReload(ctx, con, cl)
 		if err := keeper.Reload(ctx, home); err != nil {
-			return hint.With(err, "see the service's log")
+			return hint.With(err, "correct what it names and reload again, or see the service's log")
 		}
 		if err := awaitCheck(ctx, con, cl, check); err != nil {
 			return err

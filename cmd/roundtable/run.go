@@ -20,7 +20,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/feature/keeper"
@@ -94,7 +93,8 @@ func manageCommand() *cobra.Command {
 				return err
 			}
 			if check {
-				return doctor.CheckKeyFiles(conf)
+				_, err := manager.Preflight(cmd.Context(), conf, manager.AtReload, time.Now())
+				return err
 			}
 			link, err := keeper.Connect()
 			if err != nil {

@@ -2,14 +2,26 @@ package localnode
 
 import (
 	"context"
+	"log/slog"
 
 	"roundtable/config"
 	"roundtable/node"
+	"roundtable/node/gate"
 )
 
 // SettingsOf returns Node.Settings without opening the signer. UnknownKey stands in for the signer's keys.
 func SettingsOf(c *config.Config) node.Settings {
 	return (&Node{cfg: c, keys: []string{UnknownKey}}).Settings()
+}
+
+// CheckSigner returns the error with which Open would refuse the signer. It does not contact an external one.
+func CheckSigner(c *config.Config) (err error) {
+	if c.Signer.Kind == "keosd" {
+		_, err = gate.OpenKeosd(c.Signer.URL, c.Signer.Timeout.D())
+		return err
+	}
+	_, err = openKeyFile(c.Signer.KeyFile, c.Manager.ID, slog.New(slog.DiscardHandler))
+	return err
 }
 
 // CheckFinalizerAt runs only the read-only part of control.FinalizerChecker's Check. The dry run would send a signed

@@ -50,6 +50,12 @@ func Inspect(home string) (Status, error) {
 	return sendRequest(ctx, home, request{})
 }
 
+// HasSocket reports whether a keeper has used a folder as its home, and has not stopped cleanly since.
+func HasSocket(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, socketName))
+	return err == nil
+}
+
 // Reload replaces the manager of a home with the installed binary, and returns when the new manager is ready.
 func Reload(ctx context.Context, home string) error {
 	_, err := sendRequest(ctx, home, request{Reload: true})

@@ -45,6 +45,7 @@ def settings(config, kind, offset):
     result["reader"].setdefault("listen", address(10015, str(result["manager"]["api"]).rpartition(":")[0]))
     if kind != "signer":
         result["manager"][str(kind)] = True
+        result["manager"].pop("priority", None)  # such a member never signs, so config check refuses it
     if kind == "reader" and result.get("backup", {}).get("auto_restore") == "first":
         del result["backup"]["auto_restore"]  # a reader must not skip blocks
     return {section: values for section, values in result.items() if section not in FOREIGN_SECTIONS[kind]}

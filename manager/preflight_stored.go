@@ -1,0 +1,202 @@
+package manager
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/cluster"
+	"roundtable/config"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/internal/lib/netaddr"
+)
+
+// Some keys count only when a cluster is founded or joined. From then on the stored value wins, and an edit of the key
+// is refused. The cluster's lease settings may rightly differ from the file, after `config set`. So each start records
+// the file's values, by which an edit is told from that.
+
+// startRecordFile is in the raft folder, so that it goes when the member loses its log.
+const startRecordFile = "started.json"
+
+// startRecord is what a home last started with.
+type startRecord struct {
+	Founding *foundingKeys     `json:"founding,omitempty"` // the last values that agreed with the home; nil if none did
+	Listen   map[string]string `json:"listen"`             // see listenAddresses
+}
+
+// foundingKeys are the keys of config.toml that count only at founding or joining.
+type foundingKeys struct {
+	Member        string `json:"member"`
+	Cluster       string `json:"cluster"`
+	NoProducer    bool   `json:"no_producer"`
+	AwaitTakeover bool   `json:"await_takeover"`
+	Slots         int    `json:"slots"`
+	FixedLease    bool   `json:"fixed_lease"`
+}
+
+func foundingKeysOf(c *config.Config) foundingKeys {
+	return foundingKeys{
+		Member: c.Manager.ID, Cluster: c.Cluster.Name, NoProducer: c.Cluster.NoProducer,
+		AwaitTakeover: c.Cluster.AwaitTakeover, Slots: c.Lease.Slots, FixedLease: c.Lease.Fixed,
+	}
+}
+
+// readStartRecord returns nil if there is no usable record. The checks then ask the cluster's state, which is slower.
+func readStartRecord(c *config.Config) *startRecord {
+	text, err := os.ReadFile(filepath.Join(c.RaftDir(), startRecordFile))
+	var record startRecord
+	if err != nil || json.Unmarshal(text, &record) != nil {
+		return nil
+	}
+	return &record
+}
+
+func (r startRecord) write(c *config.Config) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return durable.Write(filepath.Join(c.RaftDir(), startRecordFile), append(text, '\n'))
+}
+
+// hasStarted reports whether a manager has opened the home's raft folder.
+func hasStarted(c *config.Config) bool { return cluster.HasLog(c.RaftDir()) }
+
+// storedFacts are what a home knows about itself. Empty values are unknown.
+type storedFacts struct {
+	member  string
+	cluster fsm.Cluster
+	agrees  bool // the configuration is known not to contradict them
+}
+
+// checkStored refuses the founding keys that contradict the home.
+func (p *preflight) checkStored(ctx context.Context) error {
+	before := p.lastFoundingKeys()
+	isUnchanged := before != nil && *before == foundingKeysOf(p.cfg)
+	isNew := !hasStarted(p.cfg) && !p.running
+	if isUnchanged || isNew {
+		p.stored.agrees = true
+		return nil
+	}
+	var readErr error
+	if p.running {
+		p.stored, readErr = askManager(ctx, p.cfg)
+	} else {
+		p.stored.cluster, readErr = cluster.StoredSettings(p.cfg.RaftDir())
+	}
+	if readErr != nil {
+		p.NotChecked = append(p.NotChecked, fmt.Sprintf("whether [cluster] and [lease] agree with the cluster (%v)", readErr))
+	}
+	if before != nil && p.stored.cluster.Name != "" {
+		p.stored.member = cmp.Or(p.stored.member, before.Member)
+	}
+	if !p.cfg.Plain() {
+		p.stored.member = "" // checkTLS compares the ID with the certificate
+	}
+	err := p.stored.check(p.cfg, before)
+	p.stored.agrees = readErr == nil && err == nil
+	return err
+}
+
+func (p *preflight) lastFoundingKeys() *foundingKeys {
+	if p.last == nil {
+		return nil
+	}
+	return p.last.Founding
+}
+
+// askManagerTimeout keeps a manager that hangs from holding up its replacement.
+const askManagerTimeout = 5 * time.Second
+
+// askManager asks the running manager, which has locked the raft log.
+func askManager(ctx context.Context, c *config.Config) (facts storedFacts, err error) {
+	cl, err := client.New(client.Config{Servers: []string{netaddr.SocketURL(c.APISocket())}})
+	if err != nil {
+		return facts, err
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, askManagerTimeout)
+	defer cancel()
+	overview, err := cl.Overview(ctx)
+	if err != nil {
+		return facts, err
+	}
+	facts.member = overview.Member
+	settings, err := cl.Settings(ctx)
+	if err != nil {
+		return facts, err
+	}
+	facts.cluster = fsm.Cluster{
+		Name: settings.Cluster, NoProducer: overview.NoProducer, Slots: settings.Slots, FixedLease: settings.FixedLease,
+	}
+	return facts, nil
+}
+
+// check returns the keys of c that contradict the facts. before has the file's earlier values, and may be nil.
+func (s storedFacts) check(c *config.Config, before *foundingKeys) error {
+	if s.member != "" && s.member != c.Manager.ID {
+		return anotherMembersHome(c, s.member)
+	}
+	stored := s.cluster
+	if stored.Name == "" { // this member has not joined a cluster yet
+		return nil
+	}
+	var found []error
+	refuse := func(key string, value any, message, advice string) {
+		found = append(found, &config.Problem{File: c.File(), Key: key, Value: fmt.Sprintf("%#v", value), Message: message, Hint: advice})
+	}
+	now := foundingKeysOf(c)
+	if now.Cluster != stored.Name {
+		refuse("cluster.name", now.Cluster, fmt.Sprintf("this home belongs to cluster %q, and a cluster cannot be renamed", stored.Name),
+			"write name = "+strconv.Quote(stored.Name))
+	}
+	if now.NoProducer != stored.NoProducer {
+		refuse("cluster.no_producer", now.NoProducer, "whether a cluster produces is decided when it is founded",
+			fmt.Sprintf("write no_producer = %t; a member of another cluster needs a new home", stored.NoProducer))
+	}
+	if before == nil {
+		return errors.Join(found...)
+	}
+	const onlyAtFounding = "counts only when a cluster is founded"
+	if now.AwaitTakeover && !before.AwaitTakeover {
+		refuse("cluster.await_takeover", true, onlyAtFounding, "remove it: it does not stop a cluster that signs")
+	}
+	raftNeedsMore := before.Slots < c.Raft.MinSlots() // longer raft timeouts are valid only with more slots
+	if now.Slots != before.Slots && uint64(now.Slots) != stored.Slots && !raftNeedsMore {
+		refuse("lease.slots", now.Slots, fmt.Sprintf("%s, and this one has %d", onlyAtFounding, stored.Slots),
+			fmt.Sprintf("undo the edit, or run: roundtable config set slots=%d", now.Slots))
+	}
+	if now.FixedLease != before.FixedLease && now.FixedLease != stored.FixedLease {
+		refuse("lease.fixed", now.FixedLease, onlyAtFounding,
+			fmt.Sprintf("undo the edit, or run: roundtable config set fixed_lease=%t", now.FixedLease))
+	}
+	return errors.Join(found...)
+}
+
+func anotherMembersHome(c *config.Config, member string) error {
+	return &config.Problem{
+		File: c.File(), Key: "manager.id", Value: c.Manager.ID, Message: fmt.Sprintf("this is the home of member %q", member),
+		Hint: "restore this member's own config.toml; to copy settings, use home export and home import",
+	}
+}
+
+// clusterName returns the name under which this member gossips. Members ignore other names, so the stored one wins over
+// an edit.
+func (p *preflight) clusterName() string { return cmp.Or(p.stored.cluster.Name, p.cfg.Cluster.Name) }
+
+// nextRecord returns the record of this start. A refused edit stays out of it, and so remains an edit.
+func (p *preflight) nextRecord() startRecord {
+	record := startRecord{Founding: p.lastFoundingKeys(), Listen: listenAddresses(p.cfg)}
+	if p.stored.agrees {
+		record.Founding = new(foundingKeysOf(p.cfg))
+	}
+	return record
+}
