@@ -406,7 +406,7 @@ func FuzzChecksums(f *testing.F) {
 	f.Add("SHA256 (nodeos.deb) = "+sum, "nodeos.deb")
 	f.Add(sum, "x")
 	f.Fuzz(func(t *testing.T, text, name string) {
-		if got := findSum(text, name); got != "" && (!sumRE.MatchString(got) || !strings.Contains(strings.ToLower(text), got)) {
+		if got := findSum(text, name); got != "" && (!sumRE.MatchString(got) || !strings.Contains(strings.ToLower(strings.ReplaceAll(text, " ", "")), got)) {
 			t.Fatalf("%q", got)
 		}
 	})

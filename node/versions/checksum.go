@@ -1,19 +1,15 @@
 package versions
 
 import (
-	"bufio"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
-	"roundtable/textfile"
+	"roundtable/internal/lib/sumlist"
 )
 
-var (
-	sumRE  = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
-	lineRE = regexp.MustCompile(`^\\?([0-9a-fA-F]{64})(?:[ \t]+\*?(.*))?$`) // sha256sum's format
-	bsdRE  = regexp.MustCompile(`^SHA256 \((.*)\) = ([0-9a-fA-F]{64})$`)
-)
+var sumRE = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 
 // parseSum parses a requested SHA-256: 64 hex digits, optionally after "sha256:". An empty string is returned as is.
 func parseSum(s string) (string, error) {
@@ -27,46 +23,21 @@ func parseSum(s string) (string, error) {
 	return strings.ToLower(sum), nil
 }
 
-// findSum finds a file's SHA-256 in a checksum file, which has sha256sum lines ("HEX  name"), BSD lines
-// ("SHA256 (name) = HEX") or a single HEX. It returns "" if the checksum is missing or ambiguous.
+// findSum finds a file's SHA-256 in a checksum file. A checksum without a name counts only if it is the only one. It
+// returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
-	var found []string
-	lines := 0
-	bareSum := ""
-	scan := bufio.NewScanner(textfile.NewReader(strings.NewReader(text)))
-	for scan.Scan() {
-		line := textfile.CleanValue(scan.Text())
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		lines++
-		var sum, fileName string
-		if m := bsdRE.FindStringSubmatch(line); m != nil {
-			sum = m[2]
-			fileName = m[1]
-		} else if m := lineRE.FindStringSubmatch(line); m != nil {
-			sum = m[1]
-			fileName = m[2]
-		} else {
-			continue
-		}
-		sum = strings.ToLower(sum)
-		if fileName == "" {
-			bareSum = sum
-		} else if path.Base(fileName) == name {
-			found = append(found, sum)
+	entries := sumlist.Parse(text)
+	if len(entries) == 1 && entries[0].File == "" {
+		return entries[0].Sum
+	}
+	var sums []string
+	for _, entry := range entries {
+		if path.Base(entry.File) == name {
+			sums = append(sums, entry.Sum)
 		}
 	}
-	if len(found) == 0 && lines == 1 {
-		return bareSum
-	}
-	for _, f := range found {
-		if f != found[0] {
-			return ""
-		}
-	}
-	if len(found) == 0 {
+	if sums = slices.Compact(sums); len(sums) != 1 {
 		return ""
 	}
-	return found[0]
+	return sums[0]
 }

@@ -560,8 +560,12 @@ func TestAChecksumFileMayHaveAByteOrderMark(t *testing.T) {
 		"UTF-8":  "\ufeff" + line,
 		"UTF-16": "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00",
 	} {
-		if got := findSum(text, "nodeos.deb"); got != sum {
-			t.Errorf("%s: got %q, want %q", encoding, got, sum)
+		s := serve(t, false)
+		s.add("/nodeos.deb", nil)
+		s.add("/SHA256SUMS", []byte(text))
+		got, err := home(t).Resolve(t.Context(), Request{Tag: "v1.2.2", Source: s.URL + "/nodeos.deb"})
+		if err != nil || got.SHA256 != sum {
+			t.Errorf("%s: got %q and error %v, want %q", encoding, got.SHA256, err, sum)
 		}
 	}
 }

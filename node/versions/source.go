@@ -16,6 +16,7 @@ import (
 	"roundtable/download"
 	"roundtable/internal/lib/netfault"
 	"roundtable/internal/lib/urlmask"
+	"roundtable/textfile"
 )
 
 // Origins of a version.
@@ -206,6 +207,10 @@ func (h *Home) publishedChecksum(
 		}
 		if err != nil {
 			return "", "", err
+		}
+		if text, err = textfile.DecodeTidy(text); err != nil {
+			return "", "", problem(ErrSource, "a checksum file is text, as sha256sum writes it",
+				"cannot read %s", tried[len(tried)-1]).Because(err)
 		}
 		if sum := findSum(string(text), a.Name); sum != "" {
 			return sum, path.Base(from.Name), nil
