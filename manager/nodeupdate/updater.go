@@ -139,7 +139,8 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	_, linkErr := os.Lstat(filepath.Join(c.Manager.Home, currentLink)) // before layOut recreates it
 	var err error
 	env := func() []string { return u.formatProgram(version{}).Env }
-	if u.versions, err = layOut(c.Manager.Home, u.reserved, env); err != nil {
+	home := versions.Config{Dir: c.Manager.Home, Reserved: u.reserved, Log: u.Log}
+	if u.versions, err = layOut(home, env); err != nil {
 		return nil, err
 	}
 	if u.configs, err = openConfigs(filepath.Join(c.Manager.Home, configsFolder)); err != nil {

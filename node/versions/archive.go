@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"roundtable/inflate"
+	"roundtable/internal/lib/archives"
 )
 
 // entry is an archived file, folder or link.
@@ -77,7 +78,7 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 			if first {
 				return problem(ErrArchive, archiveHint, "the archive is empty")
 			}
-			return nil
+			return damagedArchive(archives.ReadTrailer(plain))
 		}
 		if err != nil && !errors.Is(err, tar.ErrInsecurePath) { // visit checks the names
 			return damagedArchive(err)

@@ -4,12 +4,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"roundtable/internal/lib/archives"
 )
 
 // versionFolder returns the folder whose run.toml describes the version, or "" if the archive has no such file. That is
 // the archive's root, its only top-level folder with a run.toml, or else the nearest such folder above the binary.
-// Whatever lies beside that folder, such as a README or a Mac's attributes, is not part of the version. So a run.toml
-// in a folder beside the binary is only an example.
+// Whatever lies beside that folder is not part of the version: see junkBeside. So a run.toml in a folder beside the
+// binary is only an example.
 func (t *tree) versionFolder(binaryName string) string {
 	if t.seen[runName] != entryAbsent {
 		return "."
@@ -36,6 +38,22 @@ func (t *tree) versionFolder(binaryName string) string {
 		}
 	}
 	return ""
+}
+
+// junkBeside lists the entries outside a version's folder, which are not installed. nodeos may need such a file, so
+// anything but junk and links is an error.
+func (t *tree) junkBeside(folder string) (names []string, err error) {
+	for _, name := range slices.Concat(t.files, t.links) {
+		switch {
+		case folder == "." || strings.HasPrefix(name, folder+"/"):
+		case archives.IsJunk(name) || t.seen[name] == entrySymlink:
+			names = append(names, name)
+		default:
+			return nil, problem(ErrArchive, "put the file into that folder, or run.toml at the top of the archive",
+				"%.200q in the archive would not be installed: it is outside %.200q, which has the run.toml", name, folder)
+		}
+	}
+	return names, nil
 }
 
 // binary finds nodeos among the files: by its path, or by its name in any folder.

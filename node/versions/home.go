@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -59,6 +60,7 @@ type Config struct {
 	Stall    time.Duration // a download without data for this long is aborted; 0 = 30 s
 	OS, Arch string        // values for {os} and {arch}; "" = this machine's
 	Release  string        // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
+	Log      *slog.Logger  // nil: nothing is logged
 }
 
 // Home manages the versions in a manager's home. It is safe for concurrent use, even across processes: every change
@@ -91,6 +93,7 @@ func Open(cfg Config) (*Home, error) {
 	if cfg.Reserved == nil {
 		cfg.Reserved = func(string) uint64 { return 0 }
 	}
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	cfg.Stall = cmp.Or(cfg.Stall, 30*time.Second)
 	cfg.OS = cmp.Or(cfg.OS, runtime.GOOS)
 	cfg.Arch = cmp.Or(cfg.Arch, runtime.GOARCH)

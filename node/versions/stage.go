@@ -367,7 +367,11 @@ func (h *Home) unpack(
 		h.step("chmod the binary")
 	}
 	if folder := t.versionFolder(bare); folder != "" {
-		return filepath.Join(staging, folder), nil
+		junk, err := t.junkBeside(folder)
+		for _, name := range junk {
+			h.cfg.Log.Info("passing over a file of the archive that is not part of the version", "tag", req.Tag, "file", name)
+		}
+		return filepath.Join(staging, folder), err
 	}
 	if notFound != nil {
 		return "", notFound

@@ -47,3 +47,18 @@ func TestAVersionIsNotInstalledIfAFileCannotBeSynced(t *testing.T) {
 		})
 	}
 }
+
+func TestAnArchiveWithAFileThatWouldBeLostIsRefused(t *testing.T) {
+	run := reg("v1/run.toml", []byte("[node]\nbinary = \"nodeos\"\n"))
+	binary := exe("v1/nodeos", nodeos("v1.2.2"))
+	library := reg("lib/libchain.so", []byte("code"))
+	for want, asset := range map[string][]byte{
+		"lib/libchain.so":    tarOf(t, run, binary, library),
+		"data after the end": append(tarOf(t, run, binary), tarOf(t, library)...),
+	} {
+		_, err := home(t).Stage(t.Context(), put(t, "nodeos.tar", asset), nil)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
