@@ -91,8 +91,9 @@ type Repository struct {
 }
 
 // Bootstrap sets a node's initial data. It never replaces the data of a node that has a state: `roundtable backup
-// restore` does that. The first available source is used, in this order: `backup`, `snapshot`, `latest`, `archive`,
-// `script`, `genesis`. A node whose data was deleted prefers a newer snapshot or backup of its own. If a source fails,
+// restore` does that. Set one of `backup`, `snapshot`, `archive`, `script` and `genesis`, or an `archive` of blocks with
+// its `snapshot` file. `latest` may join any of them: it comes after a new `backup` or `snapshot`, and before the
+// others. A node whose data was deleted prefers a newer snapshot or backup of its own. If a source fails,
 // the node stays stopped, and the manager raises an alarm with the reason and retries. finalizers/ is never touched.
 //
 // Changes are live while the node waits for data.
@@ -416,5 +417,25 @@ func (c *Config) checkBootstrap(found *problems) {
 	}
 	if b.Backup != "" && b.Snapshot != "" {
 		found.add(c, "bootstrap.snapshot", "set only one of them", "bootstrap.backup is also set")
+	}
+}
+
+// checkOneBootstrapSource finds the sources that a node would pass over for an earlier one. bootstrap.latest is not
+// among them, because it gives way while the repository is empty.
+func (c *Config) checkOneBootstrapSource(found *problems) {
+	b := c.Bootstrap
+	first := ""
+	for _, s := range []struct{ key, value string }{
+		{"bootstrap.backup", b.Backup}, {"bootstrap.snapshot", b.Snapshot}, {"bootstrap.archive", b.Archive},
+		{"bootstrap.script", b.Script}, {"bootstrap.genesis", b.Genesis},
+	} {
+		switch {
+		case s.value == "":
+		case first == "":
+			first = s.key
+		case s.key == "bootstrap.archive" && b.SnapshotFile(): // the blocks and their snapshot
+		default:
+			found.add(c, s.key, "set only one of them", "is not used, because %s is also set", first)
+		}
 	}
 }

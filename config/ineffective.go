@@ -17,6 +17,7 @@ var effectChecks = []func(*Config, *problems){
 	(*Config).checkReaderStore,
 	(*Config).checkRepositoryUse,
 	(*Config).checkGenesisIsAFile,
+	(*Config).checkOneBootstrapSource,
 	(*Config).checkPasted,
 }
 
