@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/therootcompany/xz"
@@ -147,4 +149,26 @@ func wrapLimitError(err error, memory uint32) error {
 		return fmt.Errorf("%w: more than %d MiB (%w)", ErrMemory, memory>>20, err)
 	}
 	return err
+}
+
+// tarBlock is the size of a tar header.
+const tarBlock = 512
+
+// isTar recognizes a header by its magic or, since the v7 format has none, by its checksum.
+func isTar(head []byte) bool {
+	if len(head) >= Head && string(head[257:Head]) == "ustar" {
+		return true
+	}
+	if len(head) < tarBlock {
+		return false
+	}
+	const from, to = 148, 156 // the checksum field, summed as spaces
+	sum := int64(' ' * (to - from))
+	for i, b := range head[:tarBlock] {
+		if i < from || i >= to {
+			sum += int64(b)
+		}
+	}
+	want, err := strconv.ParseInt(strings.Trim(string(head[from:to]), " \x00"), 8, 64)
+	return err == nil && want == sum
 }

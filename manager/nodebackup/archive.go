@@ -13,8 +13,10 @@ import (
 	"strings"
 
 	"roundtable/config"
+	"roundtable/inflate"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/archives"
 	"roundtable/internal/lib/hint"
 )
 
@@ -24,12 +26,12 @@ const (
 )
 
 // archive extracts an archive next to the node's data and returns the folder with the chain data. It writes only
-// regular files and folders inside staging: links, devices and paths that escape staging are rejected, and finalizers/
-// is skipped.
+// regular files and folders inside staging: links, devices and paths that escape staging are rejected.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *source.Transfer) (string, error) {
+	unpack := func(t *source.Transfer) (string, error) {
 		return t.Run(ctx, func() (string, error) { return u.unpackArchive(ctx, t, staging) })
-	})
+	}
+	return u.unpackOnce(ctx, &u.lastArchive, "bootstrap.archive", b.Archive, b.SHA256, unpack)
 }
 
 func (u *unpacker) unpackArchive(ctx context.Context, t *source.Transfer, staging string) (string, error) {
@@ -47,11 +49,11 @@ func (u *unpacker) unpackArchive(ctx context.Context, t *source.Transfer, stagin
 	if err := untar(ctx, t.File, root, t.ReserveSpace); err != nil {
 		return "", errors.Join(err, os.RemoveAll(staging))
 	}
-	dir, err := chainRoot(staging)
-	if err == nil {
-		err = u.data.SyncTree(dir)
+	dir, err := u.sortFiles(ctx, staging)
+	if err != nil {
+		return "", errors.Join(err, os.RemoveAll(staging))
 	}
-	return dir, err
+	return dir, nil
 }
 
 // untar extracts below root; os.Root refuses paths that escape it. It calls reserveSpace before each write.
@@ -67,12 +69,16 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(by
 	if err := snapshotfile.CheckFormat(plain.Head); err != nil {
 		return err
 	}
+	if format := inflate.Format(plain.Head); format != inflate.Tar {
+		return hint.With(fmt.Errorf("it is compressed a second time, with %s", format),
+			"unpack it once, and use the resulting file")
+	}
 	t := tar.NewReader(plain)
 	for n := 0; ; n++ {
 		h, err := t.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return snapshotfile.ReadTrailer(plain)
+			return archives.ReadTrailer(plain)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked below
 			return fmt.Errorf("it cannot be read: %w", err)
 		case n > maxArchiveEntries:
@@ -85,10 +91,6 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, reserveSpace func(by
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
 			return hint.With(fmt.Errorf("%.200q points outside the archive", h.Name),
 				"do not use this archive, and find out where it comes from")
-		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // docs/design/nodeos.md, facts 38, 39
-			continue
-		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS metadata
-			continue
 		}
 		if err := reserveSpace(entrySize); err != nil {
 			return err

@@ -231,7 +231,7 @@ func (s *starter) checkFolders(ctx context.Context) error {
 func (s *starter) bootstrapFrom(ctx context.Context, v survey) error {
 	plan := startplan.Choose(v.bootstrapFacts())
 	if plan.Source.IsBootstrap() {
-		data, err := s.fetchInitial(ctx, plan.Source, v.bootstrap)
+		data, err := s.fetchInitial(ctx, plan.Source, v)
 		if errors.Is(err, errNoLatest) {
 			s.log.Info("there is no chain snapshot in the repository yet", "repository", s.repository())
 			v.bootstrap.Latest = false

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
-	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/hang"
@@ -30,18 +28,25 @@ type initialData struct {
 	label             string
 	staging           string // the folder that it was fetched to, if any
 	snapshot, genesis string // the file from which nodeos builds the state, if any
+	isDataFolder      bool   // staging has been through sortFiles, and snapshot belongs to its blocks
 }
 
 var errNoLatest = errors.New("the repository has no chain snapshot")
 
 // fetchInitial downloads and checks a [bootstrap] source.
-func (s *starter) fetchInitial(
-	ctx context.Context, source startplan.Source, b config.Bootstrap,
-) (data initialData, err error) {
+func (s *starter) fetchInitial(ctx context.Context, source startplan.Source, v survey) (data initialData, err error) {
+	b := v.bootstrap
 	data.label = bootstrapLabel(source, b)
 	staging := s.paths.Data(nodedata.StagingFolder, bootstrapFolder)
 	download := s.paths.Data(nodedata.StagingFolder, downloadFolder)
 	switch id := cmp.Or(b.Backup, b.Snapshot); {
+	case source == startplan.Named && v.needsArchiveWithSnapshot():
+		s.dropFetched(download, staging)
+		data.isDataFolder = true
+		if data.staging, err = s.unpacker.archive(ctx, b, staging); err != nil {
+			return data, err
+		}
+		data.snapshot, err = s.unpacker.chainSnapshot(ctx, b)
 	case source == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		s.dropFetched(download)
 		data.snapshot, err = s.unpacker.chainSnapshot(ctx, b)
@@ -58,9 +63,11 @@ func (s *starter) fetchInitial(
 		data.staging, data.snapshot, err = s.bootstrapBackup(ctx, id, true)
 	case source == startplan.Archive:
 		s.dropFetched(download, staging)
+		data.isDataFolder = true
 		data.staging, err = s.unpacker.archive(ctx, b, staging)
 	case source == startplan.Script:
 		s.dropFetched()
+		data.isDataFolder = true
 		data.staging, err = s.runScript(ctx, b.Script, staging)
 	default:
 		if err := redact.CheckPath(b.Genesis); err != nil {
@@ -69,6 +76,13 @@ func (s *starter) fetchInitial(
 		data.genesis = b.Genesis
 	}
 	return data, err
+}
+
+// needsArchiveWithSnapshot reports whether [bootstrap] names the blocks and their snapshot separately, and the node has
+// no logs of its own.
+func (v survey) needsArchiveWithSnapshot() bool {
+	b := v.bootstrap
+	return b.Archive != "" && b.Backup == "" && b.SnapshotFile() && v.logs.blocks.Empty() && !v.logs.Kept()
 }
 
 // dropFetched deletes what attempts to bootstrap have left behind, except the given folders and the one
@@ -240,27 +254,9 @@ func (s *starter) runScript(ctx context.Context, script, staging string) (string
 		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
 	s.log.Info("bootstrap.script has run", "script", script)
-	dir, err := chainRoot(staging)
-	if err == nil {
-		err = s.data.SyncTree(dir)
+	dir, err := s.unpacker.sortFiles(ctx, staging)
+	if err != nil {
+		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
-	return dir, err
-}
-
-// chainRoot finds the chain data in an extracted tree, descending only through folders with a single subfolder.
-func chainRoot(staging string) (string, error) {
-	for dir := staging; ; {
-		c, err := node.Holds(dir)
-		if err != nil {
-			return "", err
-		}
-		if !c.Empty() {
-			return dir, nil
-		}
-		below := nodedata.Subfolders(dir)
-		if len(below) != 1 {
-			return "", hint.New("no chain data found", "the top level must have a blocks or state folder")
-		}
-		dir = filepath.Join(dir, below[0])
-	}
+	return dir, nil
 }

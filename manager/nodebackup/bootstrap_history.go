@@ -67,9 +67,13 @@ func (s *starter) checkReplacesBootSnapshot(path string) error {
 // set aside, unless they are history.
 func (s *starter) install(ctx context.Context, source startplan.Source, data initialData) error {
 	// Unlike a snapshot or a genesis, blocks and a state cannot follow a later change of the node's folders.
-	if data.snapshot == "" && data.genesis == "" {
-		if _, err := s.nextProgram(ctx); err != nil {
+	if data.isDataFolder || (data.snapshot == "" && data.genesis == "") {
+		p, err := s.nextProgram(ctx)
+		if err != nil {
 			return fmt.Errorf("the node's folders are not known yet: %w", err)
+		}
+		if data.isDataFolder {
+			return s.installDataFolder(ctx, source, data, node.IsLeap5(ctx, p))
 		}
 	}
 	v, _ := s.survey() // if the logs cannot be read, no snapshot counts as compatible
@@ -92,6 +96,11 @@ func (s *starter) install(ctx context.Context, source startplan.Source, data ini
 		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
 		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}
+	return s.beginAnew(source, data)
+}
+
+// beginAnew sets all of the node's data aside, and puts fetched data in its place.
+func (s *starter) beginAnew(source startplan.Source, data initialData) error {
 	reason := fmt.Sprintf("%s is set, and the node has no data", source)
 	if source == startplan.Named {
 		reason = "[bootstrap] names this source"

@@ -347,7 +347,8 @@ func TestUntarRefuses(t *testing.T) {
 		"neither":             archiveOf(t, tar.Header{Name: "x", Typeflag: tar.TypeLink, Linkname: "/etc/passwd"}),
 		`entry "pipe"`:        archiveOf(t, tar.Header{Name: "pipe", Typeflag: tar.TypeFifo}),
 		"twice":               archiveOf(t, file("x"), file("./x")),
-		"EOF":                 {1},
+		"not supported":       {1},
+		"bare block log":      {3, 0, 0, 0, 1, 0, 0, 0},
 		"cannot be read":      archiveOf(t, file("x"))[:513],
 	} {
 		dir := filepath.Join(t.TempDir(), "side")
@@ -366,11 +367,11 @@ func TestUntarRefuses(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	// Holes stay holes, and finalizers/ is skipped.
+	// Holes stay holes.
 	dir := t.TempDir()
 	root := noderig.Must[*os.Root](t)(os.OpenRoot(dir))
 	defer func() { _ = root.Close() }()
-	archive := archiveOf(t, tar.Header{Name: "state/shared_memory.bin", Typeflag: tar.TypeReg, Size: 8 << 20}, file("finalizers/safety.dat"), file("x/finalizers/safety.dat"))
+	archive := archiveOf(t, tar.Header{Name: "state/shared_memory.bin", Typeflag: tar.TypeReg, Size: 8 << 20})
 	if err := untar(t.Context(), bytes.NewReader(archive), root, unbounded); err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,9 @@ var allowedUses = map[string][]string{
 	// New data that has not been moved in.
 	"fetch":         {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
 	"runScript":     {"os.RemoveAll(staging)"},
-	"unpackArchive": {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
+	"unpackArchive": {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
+	"dropJunk":      {"os.Remove(filepath.Join(dir, name))"},
+	"stageSnapshot": {"os.Remove(path)", "os.Rename(plain, staged)"},
 	"unpackFile":    {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
 
 	// Downloads.

@@ -20,7 +20,7 @@ import (
 )
 
 // unpacker fetches the chain snapshot or archive that [bootstrap] names. The bootstrap calls it repeatedly, and a
-// download may take hours, so it caches the last result.
+// download may take hours, so it caches the last result of each.
 type unpacker struct {
 	paths nodedata.Paths
 	data  *nodedata.Mover
@@ -31,13 +31,18 @@ type unpacker struct {
 	// checkReplacement may refuse a new snapshot file before it replaces Paths.BootSnapshot.
 	checkReplacement func(path string) error
 
-	last unpackResult
+	lastSnapshot, lastArchive unpackResult
 }
 
-// unpackResult is the outcome of the attempts with one configuration, and one version of its file.
+// sourceVersion identifies the content of a source, as far as that is known without reading it.
+type sourceVersion struct {
+	name, sha256 string
+	file         string // the fileVersion when the attempts began
+}
+
+// unpackResult is the outcome of the attempts with one version of a source.
 type unpackResult struct {
-	from    config.Bootstrap
-	file    string // the fileVersion of the source when the attempts began
+	from    sourceVersion
 	ready   string // path of the unpacked data
 	readyAt time.Time
 	needed  int64 // disk space required, once an attempt has run out of it
@@ -78,18 +83,18 @@ func fileVersion(name string) string {
 // unpackFunc runs a transfer, and returns the path of the result.
 type unpackFunc func(*source.Transfer) (string, error)
 
-// unpackOnce unpacks the source set in a configuration key, unless an earlier attempt already did.
+// unpackOnce unpacks the source set in a configuration key, unless last shows that an earlier attempt already did.
 func (u *unpacker) unpackOnce(
-	ctx context.Context, b config.Bootstrap, key, name, sha256 string, unpack unpackFunc,
+	ctx context.Context, last *unpackResult, key, name, sha256 string, unpack unpackFunc,
 ) (string, error) {
-	file := fileVersion(name)
+	from := sourceVersion{name, sha256, fileVersion(name)}
 	mayHaveChanged := source.IsURL(name) && sha256 == ""
-	outdated := mayHaveChanged && u.last.ready != "" && u.now().Sub(u.last.readyAt) > downloadLifetime
-	if u.last.from != b || u.last.file != file || outdated {
-		u.last = unpackResult{from: b, file: file}
+	outdated := mayHaveChanged && last.ready != "" && u.now().Sub(last.readyAt) > downloadLifetime
+	if last.from != from || outdated {
+		*last = unpackResult{from: from}
 	}
 	var err error
-	switch last := &u.last; {
+	switch {
 	case last.ready != "" && nodedata.Exists(last.ready):
 	case last.defects > len(defectRetryDelays):
 		err = hint.Withf(last.defect, "it was downloaded %d times; correct [bootstrap], or try again with roundtable reload",
@@ -97,26 +102,26 @@ func (u *unpacker) unpackOnce(
 	case last.defects > 0 && u.now().Sub(last.defectAt) < defectRetryDelays[last.defects-1]:
 		err = last.defect
 	default:
-		err = u.attempt(ctx, name, sha256, unpack)
+		err = u.attempt(ctx, last, unpack)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", key, err)
 	}
-	return u.last.ready, nil
+	return last.ready, nil
 }
 
-func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpackFunc) error {
-	from, err := source.Parse(name, sha256)
+func (u *unpacker) attempt(ctx context.Context, last *unpackResult, unpack unpackFunc) error {
+	from, err := source.Parse(last.from.name, last.from.sha256)
 	if err != nil {
 		return err
 	}
 	dir := u.paths.Data(nodedata.StagingFolder, downloadFolder)
 	t := &source.Transfer{
-		From: from, Disk: u.space.disk(), Needed: u.last.needed,
-		Dir: dir, SumBy: "configuration", Report: u.progress(from.String()), Step: u.step,
+		From: from, Disk: u.space.disk(), Needed: last.needed,
+		Dir: dir, SumBy: "configuration", Report: u.progress(from.String()), Step: u.step, PassOver: logJunk(u.log),
 	}
 	path, err := unpack(t)
-	u.last.needed = t.Needed
+	last.needed = t.Needed
 	onDisk := isFileError(err)
 	localFault := onDisk || errors.Is(err, errNoRoom)
 	if err != nil && t.File != nil && ctx.Err() == nil && !localFault {
@@ -125,13 +130,13 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	downloaded := (t.File != nil && t.File.Fetched) || errors.Is(err, download.ErrChecksum)
 	switch {
 	case err == nil:
-		u.last = unpackResult{from: u.last.from, file: u.last.file, ready: path, readyAt: u.now()}
-	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && sha256 != "":
+		*last = unpackResult{from: last.from, ready: path, readyAt: u.now()}
+	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && last.from.sha256 != "":
 		return err // a retry is cheap, or reuses this download
 	default:
-		u.last.defect = err
-		u.last.defectAt = u.now()
-		u.last.defects++
+		last.defect = err
+		last.defectAt = u.now()
+		last.defects++
 	}
 	return cmp.Or(err, os.RemoveAll(dir))
 }
@@ -173,5 +178,5 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 	unpack := func(t *source.Transfer) (string, error) {
 		return t.Snapshot(ctx, source.Destination{Path: u.paths.BootSnapshot(), Place: place})
 	}
-	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), unpack)
+	return u.unpackOnce(ctx, &u.lastSnapshot, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), unpack)
 }

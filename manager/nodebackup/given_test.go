@@ -238,11 +238,14 @@ func TestPublishedSnapshots(t *testing.T) {
 	var xzed bytes.Buffer
 	packInto(t, noderig.Must[*xz.Writer](t)(xz.NewWriter(&xzed)), want)
 	in := tarOf(t, "snapshots/snapshot-0d.bin", want)
-	decoy := tarOf(t, "other.bin", bytes.Repeat([]byte{1}, 2*len(want)))
+	after := func(name string) []byte {
+		first := tarOf(t, name, bytes.Repeat([]byte{1}, 1000))
+		return append(first[:len(first)-1024], in...)
+	}
 	for name, published := range map[string][]byte{
 		"snapshot.bin": want, "latest": zst(want), "latest.bin.gz": gz(want), "x.bin.xz": xzed.Bytes(),
 		"x.tar": in, "snapshot-5.bin.tar.gz": gz(in), "latest.tar.zst": zst(in),
-		"second-entry.tar": append(decoy[:len(decoy)-1024], in...),
+		"second-entry.tar": after("README"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), name)
@@ -271,6 +274,9 @@ func TestPublishedSnapshots(t *testing.T) {
 	}{
 		"a web page":      {[]byte("<!DOCTYPE html><title>Index of /</title>"), "web page"},
 		"a data folder":   {chainOf(t, want), "bootstrap.archive"},
+		"with blocks":     {after("blocks/blocks.log"), "blocks/blocks.log"},
+		"an unknown file": {after("other.db"), "other.db"},
+		"joined archives": {append(bytes.Clone(in), in...), "data after the end"},
 		"a damaged file":  {zst(want)[:50_000], "unexpected EOF"},
 		"half of it":      {gz(want[:50_000]), "cut off"},
 		"nothing":         {nil, "empty"},

@@ -89,11 +89,10 @@ func (b *backups) fetchGiven(
 	}
 	path := b.givenPath(t.Backup)
 	err := b.unpackGiven(ctx, given, path, report)
-	switch {
-	case err != nil:
-	case snapshotfile.Verify(path) != nil:
-		err = snapshotfile.ErrNotASnapshot
-	case snapshotfile.OfOtherChain(path, chain):
+	if err == nil {
+		err = snapshotfile.Verify(path)
+	}
+	if err == nil && snapshotfile.OfOtherChain(path, chain) {
 		err = hint.Withf(errors.New("it belongs to another chain"), "use a snapshot of the chain %s", chain)
 	}
 	if err != nil {
@@ -127,7 +126,7 @@ func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string,
 	}
 	t := &source.Transfer{
 		From: from, Disk: b.space.disk(), Dir: filepath.Join(staging, downloadFolder), Name: "the URL", SumBy: "request",
-		Step: b.step, Report: transferProgress(report),
+		Step: b.step, Report: transferProgress(report), PassOver: logJunk(b.log),
 	}
 	if _, err := t.Snapshot(ctx, source.Destination{Path: to, Copy: true}); err != nil {
 		return err

@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/lib/panics"
-	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
@@ -90,17 +88,6 @@ func describeSnapshot(path string) node.SnapshotFile {
 	return f
 }
 
-// givenSnapshots lists the files in a folder that may be operator-supplied chain snapshots, whatever their names.
-func givenSnapshots(dir string) (paths []string) {
-	entries, _ := os.ReadDir(dir) // the folder may not exist
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".bin") && !strings.HasPrefix(e.Name(), ".") {
-			paths = append(paths, filepath.Join(dir, e.Name()))
-		}
-	}
-	return paths
-}
-
 // rejection records that nodeos rejected a block log. It expires when the log changes.
 type rejection struct {
 	log, index    time.Time // modification times
@@ -164,11 +151,14 @@ func (s *starter) reportHistory(ctx context.Context) {
 		report := s.historyReport(st)
 		s.history.Store(report)
 		s.updateForecast(st)
-		if unused := s.unusedSnapshotsReason(report.Folder); unused != lastLogged {
+		unused := ""
+		if report.Waits() {
+			v, _ := s.survey() // on error, all snapshots are incompatible
+			unused = v.unusedSnapshotsReason()
+		}
+		if unused != lastLogged {
 			lastLogged = unused
-			if unused != "" {
-				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
-			}
+			s.warnOfUnusedSnapshots(unused)
 		}
 		select {
 		case <-changed:
@@ -177,31 +167,6 @@ func (s *starter) reportHistory(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-}
-
-// unusedSnapshotsReason explains why the snapshots in a waiting node's folder are unusable. folder is "" if the node is
-// not waiting for a snapshot.
-func (s *starter) unusedSnapshotsReason(folder string) string {
-	if folder == "" {
-		return ""
-	}
-	l, _ := readLogs(s.paths) // on error, all snapshots are incompatible
-	var reasons []string
-	for _, path := range givenSnapshots(folder) {
-		var why string
-		switch f := describeSnapshot(path); {
-		case !snapshotfile.Readable(path):
-			why = "is compressed or unreadable"
-		case errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete):
-			why = "is incomplete"
-		case f.Num != 0 && !l.compatible(f):
-			why = fmt.Sprintf("is at block %d, which is not compatible with the logs", f.Num)
-		default:
-			continue
-		}
-		reasons = append(reasons, filepath.Base(path)+" "+why)
-	}
-	return strings.Join(reasons, "; ")
 }
 
 // historyReport describes the node's history, and whether the node is waiting because of it.

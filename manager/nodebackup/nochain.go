@@ -65,6 +65,9 @@ func (s *starter) missingSourceReason(since time.Time) string {
 	case v.logs.blocks.Empty():
 		return noChainMessage + v.logs.layout.Data
 	}
+	if unused := v.unusedSnapshotsReason(); unused != "" {
+		return "it has blocks but no state, and " + unused + ": " + supplySnapshotHint + v.logs.layout.Snapshots
+	}
 	return "it has blocks but no state: " + supplySnapshotHint + v.logs.layout.Snapshots
 }
 

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/inflate"
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/source"
 	"roundtable/internal/lib/hint"
@@ -61,6 +59,12 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	plan := startplan.Choose(facts)
 	hasNoOwnSource := !data.Memory && !facts.Initial.New && plan.Source != startplan.Replay
 	switch from := plan.Source; {
+	case from == startplan.Named && v.needsArchiveWithSnapshot():
+		var snapshot Origin
+		snapshotErr := snapshot.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
+		archiveErr := o.setFile("bootstrap.archive", "the archive", b.Archive, nil)
+		o.Text += " and " + snapshot.Text
+		err = cmp.Or(archiveErr, snapshotErr)
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		err = o.setFile("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	case from == startplan.Named:
@@ -146,8 +150,5 @@ func checkSnapshotFile(f *os.File) error {
 		return err
 	}
 	defer plain.Close()
-	if inflate.Format(plain.Head) != "" || bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
-		return nil
-	}
-	return cmp.Or(snapshotfile.CheckFormat(plain.Head), snapshotfile.ErrNotASnapshot)
+	return snapshotfile.CheckFormat(plain.Head)
 }

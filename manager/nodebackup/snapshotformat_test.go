@@ -34,7 +34,7 @@ func TestSnapshotsAsToolsPackThem(t *testing.T) {
 		{"tar", "tar cf out -b 8192 s.bin", ""},
 		{"tar", `tar cPf out "$PWD/s.bin"`, ""},
 		{"tar", "mkdir -p a/b; mv s.bin a/b; echo x >a/b/._s.bin; ln -s b/s.bin a/latest.bin; ln a/b/s.bin a/z.bin; tar cf out ./a", ""},
-		{"tar", "mv s.bin latest; echo x >meta.bin; echo y >latest.bin.sha256; tar cf out meta.bin latest latest.bin.sha256", ""},
+		{"tar", "mv s.bin latest; echo x >meta.json; echo y >latest.bin.sha256; tar cf out meta.json latest latest.bin.sha256", ""},
 		{"gzip", "gzip s.bin; tar cf out s.bin.gz", ""},
 		{"lz4", "lz4 -q s.bin out", "lz4"},
 		{"lz4", "lz4 -q s.bin s.bin.lz4; tar cf out s.bin.lz4", "lz4"},

@@ -1,8 +1,6 @@
 package nodebackup
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -11,11 +9,9 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodeformat"
-	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/source"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
-	"roundtable/node"
 )
 
 // survey holds the inputs of startplan.Choose. Collecting them is read-only, so commands can do it without a manager.
@@ -96,46 +92,6 @@ func (v survey) localPlan(tried []string) startplan.Plan {
 		f.Snapshots[i].Tried = slices.Contains(tried, f.Snapshots[i].Path)
 	}
 	return startplan.Choose(f)
-}
-
-// snapshots lists the chain snapshots on this host that are worth trying: Roundtable's, the operator's, and those in
-// the configuration.
-func (v survey) snapshots() (all []node.SnapshotFile) {
-	layout := v.logs.layout
-	for _, dir := range append([]string{v.paths.LocalFolder(), layout.Snapshots}, v.paths.UpgradeFolders()...) {
-		layout.Snapshots = dir
-		if c, err := layout.Holds(); err == nil {
-			all = append(all, c.Snapshots...)
-		}
-	}
-	configured := []string{v.paths.BootSnapshot(), v.bootstrap.Snapshot, v.oneOffArgs.path(optSnapshot)}
-	for _, path := range slices.Concat(configured, givenSnapshots(v.logs.layout.Snapshots)) {
-		listed := slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == path })
-		info, err := os.Stat(path)
-		isFile := err == nil && info.Mode().IsRegular()
-		if listed || !isFile || !filepath.IsAbs(path) || !snapshotfile.Readable(path) {
-			continue
-		}
-		// A file whose block number is unknown is tried only if it is configured or the node keeps history.
-		if f := describeSnapshot(path); f.Num != 0 || v.logs.Kept() || slices.Contains(configured, path) {
-			all = append(all, f)
-		}
-	}
-	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
-		// nodeos reports no recognizable error for an incomplete file, so a rescue would not move on to the next one.
-		unreadable := isTorn(f.Path) || (v.leap5 && snapshotfile.NeedsSpring(f.Path))
-		return unreadable || v.failed.has(v.now, f.Path) ||
-			v.isFromOtherChain(f.Path, slices.Contains(configured, f.Path))
-	})
-}
-
-// isFromOtherChain reports whether a snapshot is not from the cluster's chain. While that chain is unknown, it compares
-// with the chain of the local snapshots, but accepts any configured snapshot.
-func (v survey) isFromOtherChain(path string, configured bool) bool {
-	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
-		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
-	}
-	return !configured && snapshotfile.OfOtherChain(path, v.paths.SnapshotChain())
 }
 
 // mayRestore reports whether the node may be restored automatically. A new node may not, because its operator may be

@@ -69,7 +69,7 @@ func HoldsSpring(path string) (spring bool) {
 		header := section(bytes.NewReader(head), headerSection)
 		spring = len(header) >= 4 && binary.LittleEndian.Uint32(header) >= firstSpringVersion
 		return io.EOF // ends the search
-	})
+	}, func(string) {})
 	return spring
 }
 

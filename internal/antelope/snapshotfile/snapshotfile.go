@@ -13,15 +13,17 @@ import (
 	"io"
 	"os"
 	"path"
+	"regexp"
 	"strings"
 	"unicode"
 
 	"roundtable/inflate"
+	"roundtable/internal/lib/archives"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/proc"
 )
 
-// A file's format is detected from its content. Names only help to choose among the entries of a .tar.
+// A file's format is detected from its content. Names only tell which other entries of a .tar are junk.
 
 const (
 	// Magic is the first four bytes of a chain snapshot.
@@ -75,16 +77,18 @@ func decompress(r io.Reader, memory int64) (File, error) {
 	return File{plain, bytes.Clone(head), memory}, nil
 }
 
-// CheckFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
+// CheckFormat returns an error that says what a file is, unless it is a chain snapshot, a .tar or compressed.
 func CheckFormat(head []byte) error {
-	if format := inflate.Foreign(head); format != "" {
-		return hint.With(fmt.Errorf("it is packed with %s, which is not supported", format),
-			"unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly")
+	if bytes.HasPrefix(head, []byte(Magic)) || inflate.Format(head) != "" {
+		return nil
 	}
-	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
-	binary := bytes.ContainsFunc(text, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
+	isBinary := bytes.ContainsFunc(head, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
+	text := bytes.TrimLeftFunc(head, func(c rune) bool { return unicode.IsSpace(c) || !unicode.IsGraphic(c) })
 	switch {
-	case binary:
+	case isBlockLog(head):
+		return hint.New("it is a bare block log (blocks.log), not a chain snapshot or a .tar file",
+			"unpack it into the node's blocks folder, and put a chain snapshot into its snapshots folder")
+	case isBinary:
 	case len(text) == 0 || text[0] == '<':
 		return hint.New("it is a web page (HTML or XML), or empty", "use the file's direct download link")
 	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
@@ -93,13 +97,43 @@ func CheckFormat(head []byte) error {
 		return hint.New("it is a short text file, such as a server's error message",
 			"read it, and use the file's direct download link")
 	}
-	return nil
+	return hint.New("it is not a chain snapshot or a .tar file, or it is packed in a format that is not supported",
+		"zstd, gzip, xz and bzip2 are read directly; unpack any other, such as lz4, zip, 7z, lzma or brotli, yourself")
 }
 
-// Unwrap calls use with the chain snapshot in a file. It may call use again if it finds a better candidate.
-func (f File) Unwrap(use func(io.Reader) error) error { return f.unwrap(maxLayers, use) }
+// isBlockLog reports whether a file begins with the version of a block log, whose highest bit means pruned (fact 72).
+func isBlockLog(head []byte) bool {
+	if len(head) < 8 {
+		return false
+	}
+	version := binary.LittleEndian.Uint32(head) &^ (1 << 31)
+	return version >= 1 && version <= 3
+}
 
-func (f File) unwrap(layers int, use func(io.Reader) error) error {
+var (
+	// hostFiles belong to the host that an archive was made on, or describe its folders. No node may get another's
+	// record of votes (facts 38, 39).
+	hostFiles = regexp.MustCompile(`(^|/)(finalizers/.*|roundtable\.lock|local/chain|(nodeos|stdout|stderr)\.log|[^/]*\.pid)$`)
+	// dataFiles are the main files of a node's data, perhaps compressed or split.
+	dataFiles = regexp.MustCompile(`^(shared_memory\.bin|fork_db\.dat|(blocks|\w+_history)(-\d+-\d+)?\.(log|index))`)
+)
+
+// IsJunk reports whether a path in an archive of chain data names a file that may be passed over.
+func IsJunk(name string) bool { return archives.IsJunk(name) || hostFiles.MatchString(name) }
+
+// HasSnapshotName reports whether a file is named like a chain snapshot, which may be packed.
+func HasSnapshotName(name string) bool {
+	base := path.Base(name)
+	return strings.Contains(base, "snapshot") || (strings.Contains(base+".", ".bin.") && !dataFiles.MatchString(base))
+}
+
+// Unwrap calls use with the chain snapshot in a file, and passOver with the name of each piece of junk beside it. Any
+// other file is an error.
+func (f File) Unwrap(use func(io.Reader) error, passOver func(name string)) error {
+	return f.unwrap(maxLayers, use, passOver)
+}
+
+func (f File) unwrap(layers int, use func(io.Reader) error, passOver func(name string)) error {
 	switch format := inflate.Format(f.Head); {
 	case format == "":
 		if err := CheckFormat(f.Head); err != nil {
@@ -109,68 +143,63 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 	case layers == 0:
 		return hint.New("it has too many layers of compression", "unpack it, and use the resulting file")
 	case format == inflate.Tar:
-		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use) })
+		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use, passOver) }, passOver)
 	}
 	inner, err := decompress(f, f.innerMemory)
 	if err != nil {
 		return err
 	}
 	defer inner.Close()
-	return inner.unwrap(layers-1, use)
+	return inner.unwrap(layers-1, use, passOver)
 }
 
-// onlySnapshot finds the only chain snapshot in a .tar: an entry that starts with Magic or, failing that, is named like
-// a snapshot.
-func onlySnapshot(r File, use func(File) error) error {
-	var withMagic, named []string
-	bestErr := errNoSnapshot // the result for the best entry so far
+// onlySnapshot finds the only chain snapshot in a .tar.
+func onlySnapshot(r File, use func(File) error, passOver func(name string)) error {
+	found := ""
 	for t := tar.NewReader(r); ; {
 		h, err := t.Next()
 		switch {
-		case errors.Is(err, io.EOF) && len(withMagic) == 0 && len(named) > 1:
-			return severalSnapshots(named)
-		case errors.Is(err, io.EOF) && bestErr != nil:
-			return bestErr
+		case errors.Is(err, io.EOF) && found == "":
+			return errNoSnapshot
 		case errors.Is(err, io.EOF):
-			return ReadTrailer(r)
+			return archives.ReadTrailer(r)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // safe, because the name is never used as a path
 			return fmt.Errorf("it cannot be read: %w", err)
-		case path.Base(h.Name) == "shared_memory.bin":
-			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
-		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS metadata or unfinished snapshots
+		case h.Typeflag == tar.TypeDir, h.Typeflag == tar.TypeXGlobalHeader:
 			continue
+		case !Regular(h) || IsJunk(h.Name): // a link has no content
+			passOver(h.Name)
+			continue
+		case dataFiles.MatchString(path.Base(h.Name)):
+			return hint.With(fmt.Errorf("it is a copy of a node's data folder, whose %.200q would not be used", h.Name),
+				"use bootstrap.archive instead, or unpack it and name the chain snapshot alone")
 		}
-		hasSnapshotName := strings.HasSuffix(h.Name, ".bin") ||
-			path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
-		entry, err := decompress(t, r.innerMemory)
-		if err != nil {
-			return fmt.Errorf("entry %.200q: %w", h.Name, err)
+		if err := useEntry(t, h.Name, r.innerMemory, found, use); err != nil {
+			return err
 		}
-		switch {
-		case bytes.HasPrefix(entry.Head, []byte(Magic)):
-			withMagic = append(withMagic, h.Name)
-			if len(withMagic) == 1 {
-				bestErr = use(entry)
-			}
-		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed ||
-			inflate.Foreign(entry.Head) != ""):
-			named = append(named, h.Name)
-			if len(withMagic) == 0 && len(named) == 1 {
-				bestErr = use(entry)
-			}
-		}
-		entry.Close()
-		switch {
-		case len(withMagic) > 1:
-			return severalSnapshots(withMagic)
-		case len(withMagic) == 1 && bestErr != nil:
-			return bestErr
-		}
+		found = h.Name
 	}
 }
 
-func severalSnapshots(names []string) error {
-	return fmt.Errorf("it contains more than one chain snapshot: %.200q and %.200q", names[0], names[1])
+// useEntry calls use with an entry of a .tar, which must be its first chain snapshot. earlier names the one that came
+// before it, if any.
+func useEntry(r io.Reader, name string, memory int64, earlier string, use func(File) error) error {
+	entry, err := decompress(r, memory)
+	if err != nil {
+		return fmt.Errorf("entry %.200q: %w", name, err)
+	}
+	defer entry.Close()
+	formatErr := CheckFormat(entry.Head)
+	switch {
+	case formatErr != nil && HasSnapshotName(name):
+		return fmt.Errorf("entry %.200q: %w", name, formatErr)
+	case formatErr != nil:
+		return hint.With(fmt.Errorf("its entry %.200q is not a chain snapshot, and would not be used", name),
+			"unpack it, and name the chain snapshot alone")
+	case earlier != "":
+		return fmt.Errorf("it contains more than one chain snapshot: %.200q and %.200q", earlier, name)
+	}
+	return use(entry)
 }
 
 // Regular reports whether an entry of a .tar is a file with content.
@@ -178,7 +207,7 @@ func Regular(h *tar.Header) bool {
 	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
 }
 
-// Readable reports whether nodeos can read a chain snapshot without unpacking. On error it returns false, since nodeos
+// Readable reports whether a file is a chain snapshot that needs no unpacking. On error it returns false, since nodeos
 // could not open the file either.
 func Readable(path string) bool {
 	f, err := os.Open(path)
@@ -186,9 +215,9 @@ func Readable(path string) bool {
 		return false
 	}
 	defer f.Close()
-	head := make([]byte, headSize)
-	n, _ := io.ReadFull(f, head)
-	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
+	head := make([]byte, len(Magic))
+	_, err = io.ReadFull(f, head)
+	return err == nil && string(head) == Magic
 }
 
 // ErrIncomplete is returned by Verify for a truncated or damaged chain snapshot, such as an unfinished copy.
@@ -202,16 +231,29 @@ func Verify(path string) error {
 		return err
 	}
 	defer f.Close()
+	return verify(f, path)
+}
+
+// verify is Verify for an open file. Only the file's end shows that it is incomplete: callers delete such a file, and
+// an error of the disk may pass.
+func verify(f io.ReaderAt, path string) error {
 	word := make([]byte, 8)
-	if _, err := f.ReadAt(word, 0); err != nil || !bytes.HasPrefix(word, []byte(Magic)) {
+	_, err := f.ReadAt(word, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if err != nil || !bytes.HasPrefix(word, []byte(Magic)) {
 		return fmt.Errorf("%s is not a chain snapshot", path)
 	}
+	const maxSize = 1 << 60 // a larger one would overflow the position, which is an error of the read
 	for at := int64(len(word)); ; {
 		_, err := f.ReadAt(word, at)
 		switch size := int64(binary.LittleEndian.Uint64(word)); {
+		case err != nil && !errors.Is(err, io.EOF):
+			return err
 		case err == nil && size == -1:
 			return nil
-		case err != nil || size <= 0:
+		case err != nil || size <= 0 || size > maxSize:
 			return fmt.Errorf("the chain snapshot %s is %w at byte %d", path, ErrIncomplete, at)
 		default:
 			at += int64(len(word)) + size
@@ -248,16 +290,4 @@ func Check(path string) error {
 		return hint.With(fmt.Errorf("it is %w", ErrIncomplete), "get a complete copy of the file")
 	}
 	return err
-}
-
-// ReadTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
-func ReadTrailer(r io.Reader) error {
-	const largestRecord = 64 << 20 // tar --blocking-factor
-	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
-	case err == nil:
-		return errors.New("there is data after the end of the archive")
-	case !errors.Is(err, io.EOF):
-		return fmt.Errorf("it cannot be read: %w", err)
-	}
-	return nil
 }

@@ -1,17 +1,14 @@
 package source
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"roundtable/inflate"
 	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/lib/hint"
 )
 
 // Destination says where Transfer.Snapshot puts a chain snapshot.
@@ -62,15 +59,10 @@ func (t *Transfer) Snapshot(ctx context.Context, to Destination) (string, error)
 // openSnapshot opens the source, unless its first bytes show that it is not a chain snapshot.
 func (t *Transfer) openSnapshot() (snapshotfile.File, error) {
 	plain, err := snapshotfile.Decompress(t.File)
-	if err != nil || inflate.Format(plain.Head) != "" {
+	if err != nil {
 		return plain, err
 	}
 	err = snapshotfile.CheckFormat(plain.Head)
-	hasMagic := bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic))
-	if err == nil && !hasMagic && strings.HasSuffix(t.From.String(), ".br") {
-		// Brotli has no magic number.
-		err = hint.New("it appears to be compressed with brotli", "unpack it, and use the resulting file")
-	}
 	if err != nil {
 		plain.Close()
 	}
@@ -79,13 +71,8 @@ func (t *Transfer) openSnapshot() (snapshotfile.File, error) {
 
 // writeSnapshot unpacks the chain snapshot into a file, which must be in the folder passed to PrepareFolder.
 func (t *Transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
-	err := plain.Unwrap(func(snapshot io.Reader) error {
-		if err := to.Truncate(0); err != nil { // a better match later in a .tar replaces an earlier one
-			return err
-		}
-		return CopySparse(ctx, to, snapshot, t.ReserveSpace)
-	})
-	if err != nil {
+	write := func(snapshot io.Reader) error { return CopySparse(ctx, to, snapshot, t.ReserveSpace) }
+	if err := plain.Unwrap(write, t.PassOver); err != nil {
 		return err
 	}
 	return snapshotfile.Check(to.Name())

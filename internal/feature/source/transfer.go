@@ -32,6 +32,8 @@ type Transfer struct {
 	Retries int                                 // consecutive retries without progress; 0 = 2
 	Report  func(done, size int64, text string) // size is 0 if it is unknown
 	Step    func(op string)                     // called after each change on disk
+	// PassOver is called with the name of each file in the source that is junk, and so is not used.
+	PassOver func(name string)
 
 	// Needed is the least space required. It is set when the space runs out; pass it to the next attempt, which then
 	// fails before it downloads.

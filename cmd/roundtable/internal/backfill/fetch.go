@@ -72,6 +72,7 @@ func (j Job) fetch(ctx context.Context, dir string) (args []string, err error) {
 				j.Say("%s %s", step, from)
 			}
 		},
+		PassOver: func(name string) { j.Say("passing over %.200q, which is not chain data", name) },
 	}
 	if j.Genesis != "" {
 		path, err := t.Run(ctx, func() (string, error) { return t.File.Name(), nil })

@@ -210,10 +210,10 @@ func TestAnUnreadableFolderOfStridesIsNotTakenForAnEmptyOne(t *testing.T) {
 	r := newRecorder(t)
 	r.put("restore/x/blocks/blocks.log")
 	staging := r.paths.Data("restore/x")
-	r.must(r.arrangeStrides(staging))
+	r.must(r.ArrangeStrides(staging))
 	retained := filepath.Join(staging, retainedFolder)
 	r.must(os.Symlink(retained, retained)) // a loop, so that every access fails
-	if err := r.arrangeStrides(staging); err == nil {
+	if err := r.ArrangeStrides(staging); err == nil {
 		t.Error("the strides were arranged without those in the unreadable folder, want an error")
 	}
 }

@@ -21,6 +21,8 @@ type Paths struct {
 	Config func() *config.Config
 	// Setup returns what the node gets at its next start. If it is nil, the config.ini of the last start is used.
 	Setup func() node.Setup
+
+	staging string // see Staged
 }
 
 // Journal returns a path in JournalFolder.
@@ -45,7 +47,14 @@ func (p Paths) Dirs() nodedirs.Dirs { return p.historySettings().Dirs }
 
 // Layout returns where the node's blocks, state and snapshots are, even before its first start.
 func (p Paths) Layout() node.Layout {
-	return node.Setup{DataDir: p.Data(), Config: p.Settings()}.Layout()
+	l := node.Setup{DataDir: p.Data(), Config: p.Settings()}.Layout()
+	if p.staging != "" {
+		d := p.Dirs()
+		l.Blocks = d.Blocks
+		l.Retained = d.RetainedBlocks
+		l.State = d.State
+	}
+	return l
 }
 
 // SplitsBlockLog reports whether the node reads strides (segments) of its block log.
@@ -79,6 +88,9 @@ func (p Paths) historySettings() nodehistory.Node {
 		n.Unsure = len(setup.Config) == 0 // its template may be invalid, or still to come
 	}
 	n.Relay = c.Cluster.NoProducer && !c.Manager.Reader
+	if p.staging != "" {
+		n.Dirs = p.stagedDirs(n.Dirs)
+	}
 	return n
 }
 

@@ -121,6 +121,15 @@ func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
 	return nil
 }
 
+// PlaceSnapshot moves a source's chain snapshot to a path in nodeos' folder for them. It fails with syscall.EXDEV if
+// that is on another file system.
+func (m *Mover) PlaceSnapshot(from, to string) error {
+	if err := m.MakeFolder(filepath.Dir(to)); err != nil {
+		return err
+	}
+	return m.move(from, to)
+}
+
 // partSuffix marks the bootstrap's snapshot while it is being written.
 const partSuffix = ".part"
 

@@ -108,18 +108,18 @@ func (m *Mover) mayGetHistory(s *Swap, dir string) bool {
 
 // isStaged reports whether the swap's new data has the named folder.
 func (s *Swap) isStaged(name string) bool {
-	return s.hasStagedData() && Exists(filepath.Join(s.Staging, name))
+	return s.HasStagedData() && Exists(filepath.Join(s.Staging, name))
 }
 
-// hasStagedData reports whether the new folders come from Staging. Otherwise nodeos creates them from a chain snapshot,
+// HasStagedData reports whether the new folders come from Staging. Otherwise nodeos creates them from a chain snapshot,
 // a genesis or blocks.
-func (s *Swap) hasStagedData() bool { return s.Staging != "" && s.Snapshot == "" }
+func (s *Swap) HasStagedData() bool { return s.Staging != "" && s.Snapshot == "" }
 
 // contents lists the entries of a folder that the swap replaces. In the state folder, if no data is staged, those are
 // only the state files.
 func (s *Swap) contents(name, dir string) ([]string, error) {
 	list, err := contentsOf(dir)
-	onlyState := name == "state" && (!s.hasStagedData() || s.Shared)
+	onlyState := name == "state" && (!s.HasStagedData() || s.Shared)
 	return slices.DeleteFunc(list, func(entry string) bool {
 		path := filepath.Join(dir, entry)
 		return entry == "lost+found" || (onlyState && !node.IsStateFile(entry)) ||
