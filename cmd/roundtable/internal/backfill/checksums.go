@@ -5,30 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
-	"strings"
 
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/sumlist"
 	"roundtable/textfile"
 )
-
-// sha256Line matches a line that sha256sum prints. The * marks its binary mode.
-var sha256Line = regexp.MustCompile(`^([0-9a-fA-F]{64})\s+\*?(.+)$`)
 
 // AddChecksums gives each range the checksum that the output of sha256sum has for its path or URL, or else for its file
 // name. A range whose file is not listed gets none.
 func AddChecksums(plan []Range, list string) error {
 	byPath := map[string][]string{}
 	byName := map[string][]string{}
-	for line := range strings.Lines(string(textfile.Tidy([]byte(list)))) {
-		m := sha256Line.FindStringSubmatch(strings.TrimSpace(line))
-		if m == nil {
+	for _, entry := range sumlist.Parse(string(textfile.Tidy([]byte(list)))) {
+		if entry.File == "" {
 			continue
 		}
-		sum := strings.ToLower(m[1])
-		byPath[m[2]] = append(byPath[m[2]], sum)
-		byName[path.Base(m[2])] = append(byName[path.Base(m[2])], sum)
+		name := path.Base(entry.File)
+		byPath[entry.File] = append(byPath[entry.File], entry.Sum)
+		byName[name] = append(byName[name], entry.Sum)
 	}
 	if len(byPath) == 0 {
 		return hint.With(textfile.Explain(errors.New("the list of checksums has no SHA-256"), list),
