@@ -10,6 +10,7 @@ import (
 
 	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -75,9 +76,9 @@ func (v survey) snapshotDefect(path string, configured bool) string {
 		return "is incomplete"
 	}
 	switch err := snapshotfile.Check(path); {
-	case errors.Is(err, snapshotfile.ErrNotASnapshot):
+	case errors.Is(err, snapshotfile.ErrNotASnapshot) && nodedata.SnapshotID(path) == "": // nodeos judges its own files
 		return "is compressed, or not a chain snapshot"
-	case err != nil:
+	case isFileError(err):
 		return "cannot be read (" + err.Error() + ")"
 	case !configured && !strings.HasSuffix(path, ".bin"):
 		return "has a name that does not end in .bin"
