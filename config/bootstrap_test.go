@@ -14,7 +14,7 @@ func TestASourceThatWouldBePassedOverIsIneffective(t *testing.T) {
 		{Bootstrap{Latest: true, Genesis: "/g.json"}, ""},
 		{Bootstrap{Snapshot: "a-backup", Archive: "/a.tar"}, "bootstrap.archive"},
 		{Bootstrap{Backup: "a-backup", Archive: "/a.tar"}, "bootstrap.archive"},
-		{Bootstrap{Snapshot: "/s.bin", Script: "/fill", Genesis: "/g.json"}, "bootstrap.script bootstrap.genesis"},
+		{Bootstrap{Snapshot: "/s.bin", Script: "/fill", Genesis: "/g.json"}, "bootstrap.genesis bootstrap.script"},
 		{Bootstrap{Archive: "/a.tar", Script: "/fill"}, "bootstrap.script"},
 		{Bootstrap{Script: "/fill", Genesis: "/g.json"}, "bootstrap.genesis"},
 	} {
