@@ -3,9 +3,11 @@ package keeper
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/fsutil"
 )
 
 type managerProcess struct {
@@ -27,9 +30,11 @@ type managerProcess struct {
 
 // installedProgram returns the path of this program's binary, which an upgrade replaces. It may be a symlink.
 func installedProgram() (string, error) {
-	path, _ := exec.LookPath(os.Args[0])
-	named, _ := os.Stat(path)
-	if running, _ := os.Stat("/proc/self/exe"); os.SameFile(named, running) {
+	path, err := exec.LookPath(os.Args[0])
+	if errors.Is(err, exec.ErrDot) { // a relative entry of PATH has it, and exec refuses to run that name
+		path, err = filepath.Abs(path)
+	}
+	if err == nil && fsutil.SameFile(path, "/proc/self/exe") {
 		return path, nil
 	}
 	return os.Executable()
