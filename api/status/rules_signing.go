@@ -46,12 +46,9 @@ func (s *Snapshot) checkFences(alerts *Alerts) {
 // checkSigningKeys reports members that cannot sign for an upcoming schedule, and key file changes that were not
 // applied. A member that cannot sign for the active schedule is unfit, which has its own alert.
 func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
-	const imminent = health.StagePending | health.StageProposed
 	signers := s.signers()
 	keys := s.reportedKeys()
-	covered := slices.ContainsFunc(signers, func(id string) bool { // a member that reports no keys may have them
-		return s.Peers[id].Alive && s.signingReport(id).Unmet&imminent == 0
-	})
+	covered := slices.ContainsFunc(signers, func(id string) bool { return s.maySignNextSchedule(id, keys) })
 	for _, id := range signers {
 		r := s.signingReport(id)
 		var causes []string
@@ -81,6 +78,22 @@ func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
 				Detail(": %s", r.Problem).Member(id)
 		}
 	}
+}
+
+// maySignNextSchedule reports whether a live member may have the keys of the pending and proposed schedules. keys are
+// the reportedKeys. A member whose node is down cannot ask the chain, so it is judged by the keys that the others have
+// found there. A member that reports no keys may have them.
+func (s *Snapshot) maySignNextSchedule(id string, keys []health.SigningKey) bool {
+	const imminent = health.StagePending | health.StageProposed
+	r := s.signingReport(id)
+	if !s.Peers[id].Alive || r.Unmet&imminent != 0 {
+		return false
+	}
+	lacks := func(k health.SigningKey) bool {
+		state, known := s.keyState(id, k.ID)
+		return k.Wanted&imminent != 0 && known && state == health.KeyMissing
+	}
+	return r.Known || !slices.ContainsFunc(keys, lacks)
 }
 
 func retentionText(k health.SigningKey) string {
