@@ -82,6 +82,33 @@ func (b *blocks) marks(first chain.Slot) string {
 	return string(marks)
 }
 
+// producerOf returns whose window begins at first. known is false if the blocks do not tell.
+//
+// The schedule may have changed since then, or may not have been read again yet. So a window belongs to the producer of
+// its blocks. The schedule decides only about an empty window, and only if the blocks around it fit that schedule.
+func (b *blocks) producerOf(first chain.Slot, schedule []string) (name string, known bool) {
+	var signers []string
+	fitsBefore := true
+	fitsAfter := true
+	for _, x := range b.list {
+		slot := x.Block().Slot
+		fits := x.Producer == schedule[slot.Owner(len(schedule))]
+		switch {
+		case x.Producer == "":
+		case slot < first:
+			fitsBefore = fits
+		case slot <= first.WindowLast():
+			signers = append(signers, x.Producer)
+		default:
+			fitsAfter = fitsAfter && fits
+		}
+	}
+	if len(signers) > 0 {
+		return signers[0], len(slices.Compact(signers)) == 1
+	}
+	return schedule[first.Owner(len(schedule))], fitsBefore && fitsAfter
+}
+
 // countDelaySlots delays counting a finished window, to allow for late blocks and short forks.
 const countDelaySlots = 4
 
@@ -111,8 +138,7 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 		resumed := (first + chain.WindowSlots - 1).WindowFirst()
 		own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) })
 		if ok && a.next != 0 && own < resumed {
-			gap := wire.Uncounted{Since: formatSlotTime(own), Until: formatSlotTime(resumed)}
-			a.gaps = append([]wire.Uncounted{gap}, a.gaps[:min(len(a.gaps), maxWindows-1)]...)
+			a.addGap(own, resumed)
 		}
 		a.next = resumed
 	}
@@ -120,7 +146,11 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 		a.open = map[chain.Slot]int{}
 	}
 	for ; a.next.WindowLast()+countDelaySlots < now && a.next.WindowLast() < b.lastSlot(); a.next += chain.WindowSlots {
-		name := schedule[a.next.Owner(len(schedule))]
+		name, known := b.producerOf(a.next, schedule)
+		if !known && len(ours) > 0 {
+			a.addGap(a.next, a.next+chain.WindowSlots)
+			continue
+		}
 		if !slices.Contains(ours, name) {
 			continue
 		}
@@ -134,6 +164,12 @@ func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot
 	}
 	a.recount(b, b.finalSlot(v))
 	a.windows = a.windows[:min(len(a.windows), maxWindows)]
+}
+
+// addGap records that the slots from since up to until are not counted.
+func (a *slotTally) addGap(since, until chain.Slot) {
+	gap := wire.Uncounted{Since: formatSlotTime(since), Until: formatSlotTime(until)}
+	a.gaps = append([]wire.Uncounted{gap}, a.gaps[:min(len(a.gaps), maxWindows-1)]...)
 }
 
 // recount recounts windows until they are irreversible, because a fork may have replaced their blocks.

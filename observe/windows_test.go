@@ -41,3 +41,41 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 		t.Errorf("after blocks that were not read: %+v", r.Uncounted)
 	}
 }
+
+func TestWindowsBeforeANewScheduleAreCountedByTheirBlocks(t *testing.T) {
+	const change = 1236 // the first slot of the new schedule
+	old := []string{"alder", "mybp", "oak"}
+	for name, tc := range map[string]struct {
+		after                []string
+		down                 string
+		signed, missed, gaps int
+	}{
+		"no change, another is down":   {after: old, down: "alder", signed: 24},
+		"no change, we are down":       {after: old, down: "mybp", missed: 24},
+		"one who is down is voted out": {after: []string{"mybp", "oak", "pine"}, down: "alder", signed: 24, gaps: 2},
+		"we get the place of another":  {after: []string{"mybp", "oak", "pine"}, signed: 24},
+		"we are voted out":             {after: []string{"alder", "pine", "oak"}, signed: 12},
+		"we are down before and after": {after: []string{"mybp", "oak", "pine"}, down: "mybp", missed: 12, gaps: 1},
+	} {
+		var b blocks
+		var a slotTally
+		v := &node.View{Running: true}
+		for _, producer := range tc.after {
+			v.Schedule.Producers = append(v.Schedule.Producers, node.Producer{Name: producer})
+		}
+		for slot := chain.Slot(1187); slot <= 1272; slot++ {
+			names := old
+			if slot >= change {
+				names = tc.after
+			}
+			if producer := names[slot.Owner(len(names))]; producer != tc.down {
+				at := node.Time{Time: time.UnixMilli(slot.UnixMilli())}
+				b.add(node.BlockInfo{Num: b.newestNum() + 1, Producer: producer, Time: at})
+			}
+		}
+		a.count(&b, v, []string{"mybp"}, 1280)
+		if a.total.Signed != tc.signed || a.total.Missed != tc.missed || len(a.gaps) != tc.gaps {
+			t.Errorf("%s: got %+v and the gaps %v, want %+v", name, a.total, a.gaps, tc)
+		}
+	}
+}

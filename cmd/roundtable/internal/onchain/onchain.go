@@ -113,16 +113,35 @@ func checkLastWindow(ctx context.Context, api API, head chain.Block, schedule []
 		switch {
 		case err != nil:
 			return Producer{}, err
+		case b.Block().Slot > first.WindowLast() && p.Signed == 0:
+			return p, checkScheduleAround(ctx, api, schedule, b)
 		case b.Block().Slot > first.WindowLast():
 			return p, nil
 		case b.Producer != name:
-			return Producer{}, errors.New("the schedule has changed within the last round")
+			return Producer{}, errNewSchedule
 		}
 		p.Signed++
 		p.Verdict = MissingSlots
 	}
 	p.Verdict = Producing
 	return p, nil
+}
+
+var errNewSchedule = errors.New("the schedule has changed within the last round")
+
+// checkScheduleAround returns an error unless the blocks on both sides of an empty window fit a schedule. Otherwise the
+// window may have been another producer's. next is the first block after the window.
+func checkScheduleAround(ctx context.Context, api API, schedule []string, next node.BlockInfo) error {
+	previous, err := api.BlockInfo(ctx, next.Num-1)
+	if err != nil {
+		return err
+	}
+	for _, b := range []node.BlockInfo{previous, next} {
+		if b.Producer != schedule[b.Block().Slot.Owner(len(schedule))] {
+			return errNewSchedule
+		}
+	}
+	return nil
 }
 
 // firstBlockFrom returns the number of the first block in or after a slot, which must not be later than the head

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -79,6 +80,10 @@ func TestDoubtIsNoVerdict(t *testing.T) {
 		"no schedule":       func(f *fakeAPI) { f.schedule = node.Schedules{} },
 		"too many requests": func(f *fakeAPI) { f.allowed = 12 },
 		"has changed":       func(f *fakeAPI) { p := f.schedule.Active.Producers; p[0], p[1] = p[1], p[0] },
+		"schedule has changed": func(f *fakeAPI) { // it puts bp0 into the empty window of bp7
+			p := f.schedule.Active.Producers
+			f.schedule.Active.Producers = slices.Concat(p[producers-7:], p[:producers-7])
+		},
 	} {
 		f := newAPI(head, 0)
 		spoil(f)
