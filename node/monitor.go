@@ -183,7 +183,7 @@ func equalViews(a, b *View) bool {
 		return false
 	}
 	sameNode := x.Running == y.Running && x.ChainID == y.ChainID && x.Version == y.Version && x.DB == y.DB
-	sameHealth := x.Healthy == y.Healthy && x.Reason == y.Reason
+	sameHealth := x.Healthy == y.Healthy && x.Reason == y.Reason && x.Failure == y.Failure
 	sameProgress := x.Stalled == y.Stalled && x.Stuck == y.Stuck && x.Syncing == y.Syncing
 	sameHead := x.Head == y.Head && x.HeadProducer == y.HeadProducer && x.HeadAt.Equal(y.HeadAt)
 	sameLIB := x.LIB == y.LIB && x.LIBID == y.LIBID && x.LIBAt.Equal(y.LIBAt)
@@ -266,17 +266,21 @@ func (m *Monitor) checkProcess() (up bool, changed <-chan struct{}) {
 	m.restarted = m.restarted || !up || st.Starts != m.starts
 	m.starts = st.Starts
 	if !up {
-		m.markDown(false)
+		m.markDown(nil)
 	}
 	return up, changed
 }
 
-// markDown clears everything that only a running node can report. stuck means that the node is merely too slow to
-// respond.
-func (m *Monitor) markDown(stuck bool) {
+// markDown clears everything that only a running node can report. err is the error of get_info, or nil if the
+// process is not up.
+func (m *Monitor) markDown(err error) {
 	m.update(func(v *View) {
 		v.Running = false
-		v.Stuck = stuck
+		v.Stuck = errors.Is(err, context.DeadlineExceeded) // before Spring 1.1, get_info needs the main thread
+		v.Failure = ""
+		if err != nil {
+			v.Failure = err.Error()
+		}
 		v.Stalled = false
 		v.PausedKnown = false
 		v.Paused = false
@@ -321,7 +325,7 @@ func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 		return Info{}, false
 	}
 	if err != nil {
-		m.markDown(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
+		m.markDown(err)
 		return Info{}, false
 	}
 	reportHead(info.Head())
@@ -339,6 +343,7 @@ func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 	restarted := m.restarted
 	m.restarted = false
 	m.update(func(v *View) {
+		v.Failure = ""
 		if v.Head != head || restarted { // a new process has yet to ask its peers for newer blocks
 			v.Head = head
 			v.HeadAt = now

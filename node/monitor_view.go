@@ -13,6 +13,7 @@ type View struct {
 	Running bool   // the API responds, and the process (if watched) is up
 	Healthy bool   // Running, the main thread responds, and production is not stalled
 	Reason  string // why not Healthy; "" if it is
+	Failure string // the error of the last get_info; "" if it succeeded, or none was sent
 
 	Head         chain.Block
 	HeadProducer string

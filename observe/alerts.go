@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -71,7 +72,7 @@ func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
 func (w *Watcher) evaluate(v *node.View, now time.Time) []wire.Alert {
 	return w.tracker.Evaluate(now, func(alerts *status.Alerts) {
 		if !v.Running {
-			alerts.Add(alertNodeSilent, "nodeos does not answer at %s", w.cfg.Node)
+			alerts.Add(alertNodeSilent, "nodeos does not answer at %s", w.cfg.Node).Detail(": %s", cmp.Or(v.Failure, "no answer yet"))
 			return
 		}
 		checkSync(alerts, v, now)
