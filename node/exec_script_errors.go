@@ -33,7 +33,7 @@ func checkLineEndings(path string) error {
 	return nil
 }
 
-// explainStart adds the cause to the kernel's error when a script cannot be started.
+// explainStart adds the cause to the kernel's error when a program cannot be started.
 func explainStart(path string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOEXEC) {
 		return err
@@ -47,6 +47,8 @@ func explainStart(path string, err error) error {
 		return fmt.Errorf("%w: the script's interpreter %q cannot be run", err, words[0])
 	case line != nil && !bytes.HasPrefix(line, []byte("\x7fELF")):
 		return fmt.Errorf("%w: a script must begin with a line such as #!/bin/sh", err)
+	case line != nil: // the kernel says "no such file" if the loader that the program names is missing
+		return fmt.Errorf("%w: the file exists, but is damaged, or was built for another CPU or system", err)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -47,6 +48,7 @@ const (
 	CauseStartTimeout   Cause = "start_timeout"   // no output for too long before HTTP came up (fact 21); killed
 	CauseStopTimeout    Cause = "stop_timeout"    // SIGTERM had no effect in time; killed
 	CauseCannotStart    Cause = "cannot_start"    // no process was created
+	CauseCannotLoad     Cause = "cannot_load"     // code 1, 126 or 127: the loader or a wrapper's shell cannot run the program
 	CauseVotesLost      Cause = "votes_lost"      // not started: the node's vote record is missing or was replaced
 	CauseNoChain        Cause = "no_chain"        // not started: nodeos would start its default chain
 	CauseNoConfig       Cause = "no_config"       // not started: the node has no configuration yet
@@ -152,6 +154,9 @@ func (e Exit) Hint() string { return e.Cause.hint() }
 
 func (c Cause) hint() string { return hints[c] }
 
+const cannotLoadHint = "install the missing library or program, or a nodeos that was built for this system, " +
+	"and check its path and permissions"
+
 var hints = map[Cause]string{
 	CauseStopBlock: "to continue, raise or remove terminate-at-block in the config template or node.args, " +
 		"then start the node",
@@ -189,6 +194,7 @@ var hints = map[Cause]string{
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
 	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or set the chain's genesis in [bootstrap]",
 	CauseNotMounted:     "mount that file system, and restart the service; see the manual, nodeos is down",
+	CauseCannotLoad:     cannotLoadHint,
 	CauseUnknown:        "unknown cause: read nodeos' message; if it points to a problem with the data, run roundtable backup restore --snapshot FILE",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or the version's run.toml",
 }
@@ -281,6 +287,9 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	default:
 		return CauseSignal, "", true
 	}
+	if detail, failed := loaderError(code, lines); failed {
+		return CauseCannotLoad, detail, false
+	}
 	if code == 254 { // a node that runs logs exceptions that it survives, such as one for a peer's unlinkable block
 		lines = slices.DeleteFunc(slices.Clone(lines), isRoutineException)
 	}
@@ -317,6 +326,29 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		}
 	}
 	return cause, detail, false
+}
+
+// symbolVersionRE matches the loader's error for a library that is too old, such as "version `GLIBC_2.38' not found".
+var symbolVersionRE = regexp.MustCompile(`version .\S+' not found \(required by `)
+
+// loaderError reports whether a program never began to run, and returns the message of the loader or the shell, if
+// any. They exit with 126 or 127, which nodeos never does, but with 1 for a library that is too old.
+func loaderError(code int, lines []string) (detail string, failed bool) {
+	if slices.ContainsFunc(lines, isLogLine) { // nodeos has run, and its wrapper has failed afterwards
+		return "", false
+	}
+	for _, line := range lines {
+		if code == 1 && symbolVersionRE.MatchString(line) {
+			return line, true
+		}
+		detail = cmp.Or(strings.TrimSpace(line), detail)
+	}
+	return detail, code == 126 || code == 127
+}
+
+func isLogLine(line string) bool {
+	_, logged := ParseLogLine(line)
+	return logged
 }
 
 // isRoutineException reports whether a line mentions an exception below the level of a warning, or is about a

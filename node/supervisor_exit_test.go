@@ -120,6 +120,28 @@ func TestExitCausesWithoutLines(t *testing.T) {
 	}
 }
 
+func TestALoadersErrorIsNamedAsTheCause(t *testing.T) {
+	for line, code := range map[string]int{
+		"nodeos: error while loading shared libraries: libgmp.so.10: cannot open shared object file": 127,
+		"nodeos: /lib/libc.so.6: version `GLIBC_2.38' not found (required by nodeos)":                1,
+		"nodeos: /lib/libstdc++.so.6: version `GLIBCXX_3.4.32' not found (required by nodeos)":       1,
+		"nodeos: symbol lookup error: nodeos: undefined symbol: __gmpz_init":                         127,
+		"wrapper: 2: exec: /usr/bin/nodeos: Exec format error":                                       126,
+		"wrapper: 2: exec: /usr/bin/nodeos: Permission denied":                                       126,
+	} {
+		cause, detail, suspect := classify(code, 0, []string{"starting", line, ""})
+		if cause != CauseCannotLoad || detail != line || suspect || strings.Contains(cause.hint(), "restore") {
+			t.Errorf("%s: got %s, %q, suspect %v, hint %q", line, cause, detail, suspect, cause.hint())
+		}
+	}
+	const logged = "info  2026-01-01T00:00:00.000 nodeos    main.cpp:155                  main                 ] nodeos started"
+	for code, lines := range map[int][]string{1: {"some error"}, 127: {logged, "wrapper: 3: cleanup: not found"}} {
+		if cause, _, _ := classify(code, 0, lines); cause != CauseUnknown {
+			t.Errorf("%q: got %s, want %s", lines, cause, CauseUnknown)
+		}
+	}
+}
+
 // TestExceptionAfterDays: nodeos exits with 254 for any exception, so that code indicates a configuration error only at startup.
 func TestExceptionAfterDays(t *testing.T) {
 	for _, up := range []bool{false, true} {

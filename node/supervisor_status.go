@@ -50,8 +50,9 @@ type Status struct {
 // requested stop, or an exit caused by a full disk or a stop block.
 func isCrash(e Exit) bool {
 	unexplained := e.Cause == CauseUnknown && !e.AtStart()
+	unloadable := e.Cause == CauseCannotLoad
 	leftDataSuspect := e.Suspect && !e.Damaged()
-	died := e.up || e.Signal != 0 || unexplained || leftDataSuspect
+	died := e.up || e.Signal != 0 || unexplained || unloadable || leftDataSuspect
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.causedByFullDisk()
 }
 
