@@ -39,6 +39,7 @@ type headSample struct {
 	free           bool       // production does not need the node now
 	holder         bool
 	pruned         bool // no other member still has the node's next block
+	peerAhead      bool // a connected peer has announced a later block
 	forked         bool // the node has finalized another fork
 	busy           bool // an operation or an operator is working on this node
 	otherOperation bool // another operation is running in the cluster
@@ -83,6 +84,24 @@ type headWatcher struct {
 	unlisted int // those that did nothing, because the node did not list its peers
 	last     time.Time
 	restarts restartTracker
+
+	peerAheadAt time.Time // when a sample last had peerAhead
+}
+
+// peerMemory is how long a peer counts as connected after it was last seen, since reconnects drop it for a moment.
+const peerMemory = time.Minute
+
+// observePeers records whether the node reaches a peer that is ahead of it.
+func (d *headWatcher) observePeers(l headSample) {
+	if l.peerAhead {
+		d.peerAheadAt = l.now
+	}
+}
+
+// lacksOldBlocks reports whether the node is stranded although it reaches a peer that is ahead of it. A node that
+// reaches none stays at an old block too, but a newer snapshot would not help it.
+func (d *headWatcher) lacksOldBlocks(l headSample) bool {
+	return l.isStranded() && l.now.Sub(d.peerAheadAt) < peerMemory
 }
 
 // plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.

@@ -363,3 +363,25 @@ func TestAWaitingUpgradeDelaysNoRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANodeWithAPeerAheadIsStranded(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		peerHead uint32
+		want     bool
+	}{"no peer": {0, false}, "peers at the same block": {100, false}, "a peer ahead": {900_000, true}} {
+		w := newWorld(t, "b", "alice")
+		w.view.Head.Slot = chain.SlotAt(start.Add(-72 * time.Hour).UnixMilli())
+		w.view.PeerHead = tc.peerHead
+		w.pass(20*time.Second, nil)
+		w.view.PeerHead = 0 // as during a reconnect
+		w.pass(5*time.Second, nil)
+		if got := w.Seen().Stranded; got != tc.want {
+			t.Errorf("%s: got stranded %v, want %v", name, got, tc.want)
+		}
+		w.pass(peerMemory, nil)
+		if w.Seen().Stranded {
+			t.Errorf("%s: it is still stranded after it has lost its peers", name)
+		}
+	}
+}

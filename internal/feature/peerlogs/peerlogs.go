@@ -14,6 +14,6 @@ const (
 
 // Explain says why a node is stuck at an old head, and how to fix it.
 func Explain(head uint32) string {
-	return fmt.Sprintf("its peers may no longer have block %d; if they are reachable, restore a recent snapshot, "+
+	return fmt.Sprintf("its peers may no longer have block %d; restore a recent snapshot, "+
 		"or add a peer with a longer block log", head+1)
 }
