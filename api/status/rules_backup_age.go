@@ -23,15 +23,35 @@ func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 		}
 		switch p.Name {
 		case fsm.KindBackup:
-			if newest := s.newestBackup(p.Task); s.hasMissedRuns(p, newest, 2) {
-				alerts.Add("backup_old", "the newest backup of plan %s is too old", id).
-					Detail(": it is from %s, and the plan has been due twice since", timeText(newest)).
-					Subject(id).Hint("roundtable plan show %s", id)
-			}
+			s.checkBackupAge(alerts, p)
 		case fsm.KindVerify:
 			s.checkVerificationAges(alerts, p)
 		}
 	}
+}
+
+// checkBackupAge reports a backup plan that has been due twice, and has no good backup from that time or none at all.
+func (s *Snapshot) checkBackupAge(alerts *Alerts, p fsm.Plan) {
+	const runs = 2
+	var d *Draft
+	switch newest := s.newestBackup(p.Task); {
+	case s.hasMissedRuns(p, newest, runs):
+		d = alerts.Add("backup_old", "the newest backup of plan %s is too old", p.ID).
+			Detail(": it is from %s, and the plan has been due twice since", timeText(newest))
+	case newest == 0 && p.Count+p.Skipped >= runs && !s.lastRanOtherTask(p):
+		d = alerts.Add("backup_old", "plan %s has no good backup", p.ID).
+			Detail(": repository %s has none of the kind %s", p.Task.Repository, p.Task.Copies)
+	default:
+		return
+	}
+	d.Subject(p.ID).Hint("roundtable plan show %s", p.ID)
+}
+
+// lastRanOtherTask reports whether a plan has got another kind or repository since its last run. It keeps its count of
+// runs then.
+func (s *Snapshot) lastRanOtherTask(p fsm.Plan) bool {
+	o, known := s.State.Operation(p.Operation)
+	return known && o.Task != nil && (o.Task.Repository != p.Task.Repository || o.Task.Copies != p.Task.Copies)
 }
 
 // newestBackup returns when the newest good backup matching a task ended, in Unix ms; 0 if there is none.

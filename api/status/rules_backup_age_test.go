@@ -61,3 +61,38 @@ func TestEachKindsVerificationIsJudged(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanWithoutAnyGoodBackupIsReported(t *testing.T) {
+	const day = 24 * 3_600_000
+	task := fsm.Task{Repository: "main", Copies: fsm.CopiesData}
+	for name, c := range map[string]struct {
+		left    fsm.BackupState
+		runs    uint64
+		lastRan fsm.Task
+		want    string
+	}{
+		"an old one is left":   {fsm.BackupDone, 9, task, "is too old"},
+		"the last has expired": {fsm.BackupExpired, 9, task, "has no good backup"},
+		"the last is damaged":  {fsm.BackupDamaged, 9, task, "has no good backup"},
+		"a new plan":           {fsm.BackupFailed, 1, task, ""},
+		"a changed plan":       {fsm.BackupExpired, 9, fsm.Task{Repository: "main", Copies: fsm.CopiesSnapshot}, ""},
+	} {
+		state := fsm.New()
+		state.Backups = map[string]fsm.Backup{
+			"b": {ID: "b", Copies: task.Copies, Repository: task.Repository, State: c.left, Ended: day},
+		}
+		state.Operations = []fsm.Operation{{ID: 7, Kind: fsm.KindBackup, Outcome: fsm.Done, Task: &c.lastRan}}
+		state.Plans = map[string]fsm.Plan{
+			"daily": {ID: "daily", Name: fsm.KindBackup, Task: task, Every: day, Count: c.runs, Operation: 7},
+		}
+		var alerts Alerts
+		(&Snapshot{State: state, Now: time.UnixMilli(10 * day)}).checkBackupAges(&alerts)
+		got := ""
+		for _, d := range alerts.drafts {
+			got += d.alert.Text
+		}
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
