@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/lib/netfault"
 	"roundtable/logkey"
 )
 
@@ -303,8 +305,9 @@ func (c *Cluster) verifyAddresses(
 	for id, err := range failed {
 		n := nodes[id]
 		if err != nil && ctx.Err() == nil {
+			advice := cmp.Or(netfault.Advice(err), "if it is a new member, check its firewall and its manager.advertise")
 			c.log.Warn("a manager named in gossip did not prove its identity", logkey.Peer, id, "address", n.Raft,
-				logkey.Err, err, "hint", "if it is a new member, check its firewall and its manager.advertise")
+				logkey.Err, err, "hint", advice)
 		}
 		n.Raft = ""
 		nodes[id] = n

@@ -142,10 +142,11 @@ func Introduction(cas []string, now func() time.Time) *tls.Config {
 					pool.AddCert(c)
 				}
 			}
-			if err := verifyServer(s, "", pool, now()); err != nil {
+			err := verifyServer(s, "", pool, now())
+			if err != nil && reason(err) != ReasonExpired { // a wrong clock says nothing about the server
 				return fmt.Errorf("security: the server does not belong to the cluster of this join string: %w", err)
 			}
-			return nil
+			return err
 		},
 	}
 }

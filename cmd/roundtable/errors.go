@@ -16,6 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/internal/lib/netfault"
 )
 
 // explain converts a client error into one with an exit code and a hint. It returns other errors unchanged.
@@ -60,7 +61,8 @@ func refusalHint(e *client.Error, uncertain bool) string {
 		return "is this the API of a roundtable manager?"
 	case e.Status == http.StatusUnauthorized:
 		return "give a token with --token-file FILE, ROUNDTABLE_TOKEN or a context (roundtable context add); " +
-			"on a manager's own host, --home DIR needs no token"
+			"on a manager's own host, --home DIR needs no token. If a token was refused, an admin can create " +
+			"another: roundtable token create NAME --role ROLE"
 	case e.Status == http.StatusForbidden:
 		return cmp.Or(e.Hint, "an admin can create a token: roundtable token create NAME --role ROLE")
 	case e.Code == wire.CodeNoLeader && uncertain:
@@ -104,6 +106,8 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 		hint = "only the manager's user may use the socket: run this as that user, or use --server with a token"
 	case errors.Is(e, syscall.ENOENT):
 		hint = "no manager is running with that home; start it, or select another member with --server URL or a context"
+	default:
+		hint = cmp.Or(netfault.Advice(e), hint)
 	}
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }

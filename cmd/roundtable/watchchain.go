@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/onchain"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/netfault"
 	"roundtable/node"
 )
 
@@ -43,7 +45,8 @@ func watchChain(ctx context.Context, con *console, o watchOptions) error {
 		err = request.Err
 	}
 	if err != nil {
-		return exit.New(unknown, "production is unknown: "+err.Error(), "try another API, or a block explorer")
+		return exit.New(unknown, "production is unknown: "+err.Error(),
+			cmp.Or(netfault.Advice(err), "try another API, or a block explorer"))
 	}
 	code := exit.OK
 	for _, p := range r.Producers {

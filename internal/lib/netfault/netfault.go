@@ -2,7 +2,8 @@
 // so that the request is worth repeating.
 //
 // It only judges. How often and how long to retry is up to the caller, and so are a service's own error codes. Read
-// netfault.go first; proxy.go makes a proxy's refusal recognizable.
+// netfault.go first; proxy.go makes a proxy's refusal recognizable, and advice.go says what to do about an error that
+// is not the network's fault.
 package netfault
 
 import (
@@ -114,7 +115,7 @@ func isUntrusted(err error) bool {
 // refusingAlert matches the TLS alerts that a setting causes. Their type is not exported. Others, such as an internal
 // error, may pass.
 var refusingAlert = regexp.MustCompile(`remote error: tls: (handshake failure|protocol version not supported|` +
-	`insufficient security level|unrecognized name|certificate required|bad certificate|unknown certificate)`)
+	`insufficient security level|unrecognized name|certificate required|(bad|unknown|expired|revoked) certificate)`)
 
 // RefusesTLS reports whether err, which must not be nil, is a server's refusal of the client's TLS settings.
 func RefusesTLS(err error) bool { return refusingAlert.MatchString(err.Error()) }

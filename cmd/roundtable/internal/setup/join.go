@@ -20,6 +20,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/ask"
+	"roundtable/internal/lib/netfault"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/internal/lib/userpath"
 	"roundtable/security"
@@ -176,6 +177,8 @@ func sendJoin(ctx context.Context, host Host, join security.Join, request wire.J
 		case errors.As(err, &apiErr):
 			err = fmt.Errorf("%s (%s)", apiErr.Message, apiErr.Code)
 			hint = cmp.Or(apiErr.Hint, hint)
+		default:
+			hint = cmp.Or(netfault.Advice(err), hint)
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
