@@ -3,6 +3,7 @@ package security
 import (
 	"crypto/x509"
 	"fmt"
+	"net"
 	"time"
 )
 
@@ -26,6 +27,19 @@ type Root struct {
 
 // RenewAt returns the approximate time at which a running manager renews the certificate.
 func (i Info) RenewAt() time.Time { return i.NotAfter.Add(-i.NotAfter.Sub(i.NotBefore) / renewDivisor) }
+
+// ValidFor reports whether a client accepts the certificate for a host.
+func (i Info) ValidFor(host string) bool {
+	var c x509.Certificate
+	for _, name := range i.Hosts {
+		if ip := net.ParseIP(name); ip != nil {
+			c.IPAddresses = append(c.IPAddresses, ip)
+		} else {
+			c.DNSNames = append(c.DNSNames, name)
+		}
+	}
+	return c.VerifyHostname(host) == nil
+}
 
 // Inspect describes a member's files, and what is wrong with them, if anything.
 func Inspect(f Files, member string, now time.Time) (info Info, problem, err error) {

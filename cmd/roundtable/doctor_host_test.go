@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,10 +79,19 @@ func newPatient(t *testing.T) *patient {
 	p.host.Trial = func(context.Context, node.TrialConfig) (node.Info, error) {
 		return node.Info{ChainID: strings.Repeat("ab", 32)}, nil
 	}
+	p.host.Ping = func(context.Context, http.RoundTripper, string) error { return nil }
+	p.host.Resolver = noNames{}
 	p.free(500)
 	p.fsync(time.Millisecond)
 	p.connect(time.Millisecond, nil)
 	return p
+}
+
+// noNames is a resolver that knows no name.
+type noNames struct{}
+
+func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
 func (p *patient) write(name, text string) string {

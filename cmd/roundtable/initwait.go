@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/instance"
+	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 )
 
@@ -98,12 +101,12 @@ func (o obstacle) hint(home string) string {
 func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview, log *startLog) *obstacle {
 	switch stage, self := firststart.StageOf(o); stage {
 	case firststart.Joining:
-		return unreachableObstacle("joining the cluster", c)
+		return unreachableObstacle(ctx, "joining the cluster", c, c.Manager.Join...)
 	case firststart.Voting:
-		return unreachableObstacle("waiting to become a voter", c)
+		return unreachableObstacle(ctx, "waiting to become a voter", c)
 	case firststart.Syncing:
 		log.follow(ctx, cl, self)
-		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(self, firststart.IsBehind(o, self)))
+		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(ctx, c, self, firststart.IsBehind(o, self)))
 	case firststart.Synced:
 	}
 	if err := firststart.CheckAddress(ctx, o); err != nil {
@@ -127,24 +130,46 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	return nil
 }
 
-func unreachableObstacle(step string, c *config.Config) *obstacle {
+// unreachableObstacle explains why the members do not reach each other. dialed are the addresses that this one tries.
+func unreachableObstacle(ctx context.Context, step string, c *config.Config, dialed ...string) *obstacle {
 	host, raft, _ := net.SplitHostPort(c.RaftAddr())
 	_, gossip, _ := net.SplitHostPort(c.GossipAddr())
 	_, api, _ := net.SplitHostPort(c.Manager.API)
-	return &obstacle{step, fmt.Sprintf("check the firewall and --advertise: the members must reach %s on ports "+
-		"%s (TCP and UDP), %s and %s", host, gossip, raft, api), syncTimeout}
+	fix := fmt.Sprintf("check the firewall and --advertise: the members must reach %s on ports "+
+		"%s (TCP and UDP), %s and %s", host, gossip, raft, api)
+	o := &obstacle{step, fix, syncTimeout}
+	return o.withNames(doctor.CheckNames(ctx, net.DefaultResolver, slices.Concat(dialed, []string{c.RaftAddr()})...))
 }
 
-func nodeObstacle(self wire.Member, behind bool) *obstacle {
-	const correctFiles = "correct --snapshot, --config-template or --key-file"
+// withNames puts an error of doctor.CheckNames, if any, before the obstacle's guess.
+func (o *obstacle) withNames(err error) *obstacle {
+	if err == nil {
+		return o
+	}
+	return &obstacle{o.text + "; " + err.Error(), doctor.NamesFix + "; otherwise " + o.fix, o.timeout}
+}
+
+// checkPeerNames is doctor.CheckPeerNames for a home. On error from nodeos' configuration it returns nil: the node runs
+// with an earlier one.
+func checkPeerNames(ctx context.Context, c *config.Config) error {
+	start, err := nodeupdate.PreviewStart(c)
+	if err != nil {
+		return nil //nolint:nilerr // see above
+	}
+	return doctor.CheckPeerNames(ctx, net.DefaultResolver, start.Setup)
+}
+
+func nodeObstacle(ctx context.Context, c *config.Config, self wire.Member, behind bool) *obstacle {
+	const correctFiles = "correct --nodeos, --snapshot, --config-template or --key-file"
 	state := fmt.Sprintf("the node is %s, at block %d", self.Node, self.Head.Num)
 	switch running := self.Node == "running"; {
 	case self.Node == "failed":
 		return &obstacle{self.Reason, correctFiles, failureTimeout}
 	case running && behind && self.Peers == 0:
-		return &obstacle{state + ", behind the chain and without peers",
+		o := &obstacle{state + ", behind the chain and without peers",
 			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach those peers",
 			syncTimeout}
+		return o.withNames(checkPeerNames(ctx, c))
 	case running && behind:
 		return &obstacle{text: fmt.Sprintf("%s, behind the chain, with %d peers", state, self.Peers), timeout: syncTimeout}
 	case self.Node == "starting":

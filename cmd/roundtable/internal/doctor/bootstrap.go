@@ -51,7 +51,7 @@ func UncheckedBootstrap(c *config.Config) string {
 		}
 	case origin.Unseen:
 		return origin.Text
-	case origin.File == "":
+	case origin.File == "", origin.Genesis != "":
 	case !snapshotfile.Readable(origin.File): // it is compressed, or an archive
 		return "the contents of " + origin.Text
 	case b.SHA256 != "" && origin.File == cmp.Or(b.Archive, b.Snapshot):

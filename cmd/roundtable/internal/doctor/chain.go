@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"roundtable/cluster/control"
+	"roundtable/internal/lib/netfault"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -39,7 +41,7 @@ type chainID struct{ source, id string }
 // checkChain compares the node's chain ID with those of the cluster and the APIs, and selects the API for later checks.
 func (e *exam) checkChain(ctx context.Context) {
 	l := e.checkFor("chain id", "")
-	own := e.ownChainID(ctx)
+	own, ownErr := e.ownChainID(ctx)
 	var others []chainID
 	if e.cluster != nil && e.cluster.ChainID != "" {
 		others = append(others, chainID{"the cluster", e.cluster.ChainID})
@@ -48,7 +50,7 @@ func (e *exam) checkChain(ctx context.Context) {
 	if e.ChainAPI != nil {
 		var err error
 		if outside, err = e.ChainAPI.Info(ctx); err != nil {
-			e.checkFor("chain API", "").fail("correct --chain-api", "%v", err)
+			e.checkFor("chain API", "").fail(cmp.Or(netfault.Advice(err), "correct --chain-api"), "%v", err)
 		} else {
 			others = append(others, chainID{"--chain-api", outside.ChainID})
 		}
@@ -74,6 +76,8 @@ func (e *exam) checkChain(ctx context.Context) {
 		e.chain = chainView{api: e.ChainAPI, stale: e.staleReason("--chain-api", outside)}
 	}
 	switch {
+	case ownErr != nil:
+		l.unknown("%v", ownErr)
 	case len(all) == 0:
 		l.unknown("the node must load its data first")
 	case own.id == "":
@@ -88,28 +92,29 @@ func (e *exam) checkChain(ctx context.Context) {
 }
 
 // ownChainID asks the running node for its chain ID, or has nodeos compute it from the genesis. Loading a snapshot or
-// the state just for that would take too long.
-func (e *exam) ownChainID(ctx context.Context) chainID {
+// the state just for that would take too long, so the ID may be empty without an error.
+func (e *exam) ownChainID(ctx context.Context) (chainID, error) {
 	if self, _ := e.self(); self.Node == "running" {
 		api, err := node.NewClient(node.ClientConfig{Addr: e.cfg.Node.HTTP, Timeout: requestTimeout})
 		if err != nil {
-			return chainID{}
+			return chainID{}, err
 		}
 		info, err := api.Info(ctx)
 		e.chain = chainView{api: api, own: true, stale: e.staleReason("the node", info)}
 		if err != nil {
-			e.chain.stale = "the node does not answer: " + err.Error()
+			err = fmt.Errorf("the node does not answer: %w", err)
+			e.chain.stale = err.Error()
 		}
-		return chainID{"the node", info.ChainID}
+		return chainID{"the node", info.ChainID}, err
 	}
 	if e.origin.Genesis == "" || e.originErr != nil || !e.dryRunPassed {
-		return chainID{}
+		return chainID{}, nil
 	}
 	info, err := e.tryGenesis(ctx)
 	if errors.Is(err, node.ErrTrial) {
 		e.checkFor("chain data", "").fail("use your chain's genesis.json", "%s: %v", e.origin.Text, err)
 	}
-	return chainID{"the genesis", info.ChainID}
+	return chainID{"the genesis", info.ChainID}, err
 }
 
 func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {

@@ -116,7 +116,7 @@ func (e *exam) checkPlans(ctx context.Context) {
 func (e *exam) checkClaim() {
 	l := e.checkFor("claim", "")
 	if e.jobsErr != nil {
-		l.unknown("the cluster's jobs cannot be listed")
+		l.unknown("the cluster's jobs cannot be listed: %v", e.jobsErr)
 		return
 	}
 	isClaim := func(a wire.JobAction) bool { return strings.Contains(a.Name, "claim") }

@@ -16,10 +16,10 @@ func (e *exam) checkCPU() {
 		return
 	}
 	l := e.checkFor("cpu", "")
-	all, _, _ := e.Host.Nodes()
+	all, _, findErr := e.Host.Nodes()
 	i := slices.IndexFunc(all, func(n running.Node) bool { return fsutil.SameFile(n.DataDir, e.cfg.Node.DataDir) })
 	if i < 0 {
-		l.unknown("the node is not running, or this user cannot see it")
+		l.unknown("the node is not running, or this user cannot see it%s", because(findErr))
 		return
 	}
 	list := running.Proc(proc.Default).Tuning(all[i].PID).CPUs

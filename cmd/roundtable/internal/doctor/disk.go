@@ -29,10 +29,15 @@ func (e *exam) checkSpace() {
 	home := e.cfg.Manager.Home
 	var spaces []node.Space
 	if e.nodePreview != nil {
-		spaces = e.nodePreview.Spaces(statfs)
-	}
-	if e.cfg.HasNode() && len(spaces) == 0 {
-		l.unknown("nodeos' data folders are unknown or cannot be read")
+		spaces = e.nodePreview.Spaces(func(dir string, st *unix.Statfs_t) error {
+			err := statfs(dir, st)
+			if err != nil { // Spaces leaves the folder out
+				l.unknown("%s: %v", dir, err)
+			}
+			return err
+		})
+	} else if e.cfg.HasNode() {
+		l.unknown("nodeos' data folders are unknown")
 	}
 	var seen []string
 	onSeenDisk := func(path string) bool {

@@ -56,6 +56,7 @@ type exam struct {
 	cluster *wire.Overview // as this or another member sees it; nil if none answered
 	manager *client.Client // connected to the member that answered
 	skew    skew           // our clock's offset from that member's
+	silence error          // why cluster is nil
 	jobs    []wire.Job
 	jobsErr error // why the cluster's jobs are not known
 

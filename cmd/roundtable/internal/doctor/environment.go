@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -46,8 +47,10 @@ func (e *exam) checkEnvironment() {
 	switch {
 	case errors.Is(env.Err, instance.ErrExport):
 		l.warn("write NAME=value", "%v", env.Err)
-	case env.Err != nil:
+	case errors.Is(env.Err, fs.ErrPermission):
 		l.unknown("%v; run this as root", env.Err)
+	case env.Err != nil:
+		l.unknown("%v", env.Err)
 	case len(changed) > 0:
 		l.warn(restartFix(name), "%s has values that the running service lacks: %s",
 			name.EnvironmentFile(), strings.Join(changed, ", "))

@@ -83,6 +83,7 @@ func userName() string {
 // checkPermissions finds inaccessible files, such as those copied as root. Config validation covers the files that
 // config.toml refers to.
 func (e *exam) checkPermissions() {
+	before := len(e.checks)
 	writes := e.dirsToWrite()
 	inner := []string{e.cfg.RaftDir()}
 	if e.nodePreview != nil {
@@ -90,7 +91,10 @@ func (e *exam) checkPermissions() {
 		inner = append(inner, e.cfg.Node.ConfigDir, l.Blocks, filepath.Join(l.Blocks, "reversible"), l.State, l.Finalizers)
 	}
 	for _, dir := range inner {
-		entries, _ := os.ReadDir(dir) // a missing folder is fine; an unreadable one is reported below
+		entries, err := os.ReadDir(dir)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // see checkAccess
+			e.checkFor("permissions", "").fail("check that it is a folder, on a disk that works", "%v", err)
+		}
 		for _, entry := range entries {
 			if entry.Name() != "lost+found" {
 				writes = append(writes, filepath.Join(dir, entry.Name()))
@@ -100,6 +104,9 @@ func (e *exam) checkPermissions() {
 	e.checkAccess(writes, nil)
 	if err := checkScratchAccess(e.cfg, e.Host.Access); err != nil {
 		e.checkFor("permissions", "").failWith(err, "")
+	}
+	if len(e.checks) == before {
+		e.checkFor("permissions", "").ok("user %s can write to the manager's folders", userName())
 	}
 	if err := e.cfg.OpenVolume(); err != nil {
 		e.checkFor("permissions", "").warn("on a host with other users: chmod go-w "+hint.Quote(e.cfg.Manager.Home),
@@ -145,11 +152,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 	if len(denied) > 1 {
 		first += fmt.Sprintf(" (and %d more)", len(denied)-1)
 	}
-	switch {
-	case len(denied) > 0:
+	if len(denied) > 0 {
 		l.fail(e.accessFix(who, denied), "%s", first)
-	case e.cfg != nil:
-		l.ok("user %s can write to the manager's folders", who)
 	}
 }
 

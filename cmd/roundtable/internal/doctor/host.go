@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
 	"roundtable/node/running"
 )
@@ -29,7 +31,10 @@ type Host struct {
 	// Fsync returns how long each of several synced writes in a folder took.
 	Fsync func(ctx context.Context, dir string) ([]time.Duration, error)
 	// Connect returns how long a TCP connection took to be accepted or refused.
-	Connect    func(ctx context.Context, address string) (time.Duration, error)
+	Connect func(ctx context.Context, address string) (time.Duration, error)
+	// Ping sends a request to a manager's API at host:port. Any response counts as a success.
+	Ping       func(ctx context.Context, transport http.RoundTripper, address string) error
+	Resolver   netaddr.Resolver
 	Advertised func(bind, advertise string) (ip, note string, err error)
 	// Unit returns a systemd unit's properties, or nil without systemd.
 	Unit  func(ctx context.Context, name string) (attach.Unit, error)
@@ -48,7 +53,8 @@ type Host struct {
 func ThisHost() Host {
 	return Host{
 		Now: time.Now, Synced: clock.Synchronised, Statfs: fsutil.Statfs, Access: unix.Access, Fsync: timeFsyncs,
-		Connect: timeConnect, Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
+		Connect: timeConnect, Ping: ping, Resolver: net.DefaultResolver,
+		Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
 		Mount: running.Proc("/proc").Mount, ServerMounts: serverMounts,
 		CheckProgram: node.CheckProgram, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
 	}
@@ -120,6 +126,20 @@ func timeConnect(ctx context.Context, address string) (time.Duration, error) {
 		conn.Close()
 	}
 	return took, err
+}
+
+func ping(ctx context.Context, transport http.RoundTripper, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+"/v1/ping", nil)
+	if err != nil {
+		return err
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
 }
 
 func showUnit(ctx context.Context, name string) (attach.Unit, error) {

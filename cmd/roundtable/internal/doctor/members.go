@@ -16,6 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/lib/netfault"
 )
 
 // roundTripSamples is the number of connection attempts per port; the fastest counts.
@@ -97,7 +98,7 @@ func (e *exam) peers() (all []peer) {
 func (e *exam) checkMembers(ctx context.Context) {
 	peers := e.peers()
 	if len(peers) == 0 {
-		e.checkFor("member", "").unknown("no other member is known yet")
+		e.checkFor("member", "").unknown("no other member is known yet%s", because(e.silence))
 	}
 	var wg sync.WaitGroup
 	for _, p := range peers {
@@ -108,7 +109,7 @@ func (e *exam) checkMembers(ctx context.Context) {
 	wg.Wait()
 	for _, p := range peers {
 		l := e.checkFor("member", p.name)
-		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) {
+		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) && e.checkTLS(ctx, l, p) {
 			e.checkListening(l, p, rtt)
 		}
 	}
@@ -124,8 +125,8 @@ func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
 		}
 		result := Failed
 		fix := "check that the host is up, and that firewalls allow this port from here"
-		if _, ok := errors.AsType[*net.DNSError](port.err); ok {
-			fix = "correct the name, DNS or /etc/hosts"
+		if advice := netfault.Advice(port.err); advice != "" {
+			fix = advice
 		} else if port.assumed {
 			result = Warning
 			fix += ", unless that member uses another port"
@@ -146,6 +147,34 @@ func (e *exam) checkRoundTrip(l line, rtt time.Duration) bool {
 		"on every member", needed, raft.MinSlots())
 	l.fail(fix, "the round trip takes %s, too long to keep a raft leader with raft.heartbeat = %s",
 		millis(rtt), e.cfg.Raft.Heartbeat)
+	return false
+}
+
+// checkTLS returns false if a peer and this member do not accept each other's certificates. The peer's
+// ports are open then, and yet it stays silent, which looks like a firewall for UDP.
+func (e *exam) checkTLS(ctx context.Context, l line, p peer) bool {
+	i := slices.IndexFunc(p.ports, func(port *probe) bool { return port.use == "API" && port.err == nil })
+	if i < 0 || e.cfg.Plain() {
+		return true
+	}
+	api := p.ports[i]
+	transport, err := e.memberTransport()
+	if err != nil {
+		l.unknown("%v", err)
+		return false
+	}
+	err = e.Host.Ping(ctx, transport, api.address)
+	advice := netfault.Advice(err)
+	switch {
+	case err == nil:
+		return true
+	case advice == "":
+		l.unknown("its API port %s is open, but does not answer: %v", api.address, err)
+	case api.assumed:
+		l.warn(advice+"; that member may use another port", "TLS fails on its API port %s: %v", api.address, err)
+	default:
+		l.warn(advice, "TLS fails on its API port %s: %v", api.address, err)
+	}
 	return false
 }
 

@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
-	"roundtable/api/wire"
 	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/feature/peerlogs"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
@@ -50,8 +47,7 @@ func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
 	e.checkSnapshotsFolder(settings)
 	switch {
 	case !e.nodeIsDown():
-		e.checkRunningNodeos(program, settings)
-		e.checkNextProgram(ctx, program)
+		e.checkRunningNodeos(ctx, program, settings)
 	case e.nodePreview == nil:
 		program.unknown("the configuration is invalid")
 	case e.checkBinaryTrusted(program) && e.checkProgram(ctx, program):
@@ -94,25 +90,36 @@ func (e *exam) checkBinaryTrusted(l line) bool {
 
 const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
 
-// checkNextProgram checks the binary that the node will run next, since a package may have replaced it.
-func (e *exam) checkNextProgram(ctx context.Context, l line) {
-	if e.nodePreview == nil || !e.cfg.MaySign() || !e.checkBinaryTrusted(l) {
-		return
+// checkNextProgram checks the binary that the node will run next. A package may have replaced it, or removed a library
+// that it needs, and neither harms the running process. It reports whether it has found nothing to say.
+func (e *exam) checkNextProgram(ctx context.Context, l line) bool {
+	if e.nodePreview == nil {
+		l.unknown("the node's next start cannot be tried without its configuration")
+		return false
 	}
-	warnings, err := e.Host.CheckProgram(ctx, e.nodePreview.Program)
-	if errors.Is(err, node.ErrGateUnsupported) {
+	if !e.checkBinaryTrusted(l) {
+		return false
+	}
+	p := e.nodePreview.Program
+	var warnings []string
+	var err error
+	if e.cfg.MaySign() {
+		warnings, err = e.Host.CheckProgram(ctx, p)
+	} else {
+		_, err = node.ReadVersion(ctx, p)
+	}
+	switch {
+	case errors.Is(err, node.ErrCannotLoad):
+		l.failWith(fmt.Errorf("the node could not start again: %w", err), programFix)
+	case errors.Is(err, node.ErrCannotRun):
+		l.warn(programFix, "the node may not start again: %v", err)
+	case errors.Is(err, node.ErrGateUnsupported):
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
-	} else if err != nil && e.programIsReplaced() { // an unchanged binary is known to start
+	case err != nil:
 		l.unknown("%v", err)
 	}
-	warnAboutBinary(l, e.nodePreview.Program.Path, warnings)
-}
-
-func (e *exam) programIsReplaced() bool {
-	self, known := e.self()
-	return known && slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
-		return a.Code == "program_replaced" && a.Member == self.ID
-	})
+	warnAboutBinary(l, p.Path, warnings)
+	return err == nil && len(warnings) == 0
 }
 
 func warnAboutBinary(l line, name string, warnings []string) {
@@ -122,18 +129,20 @@ func warnAboutBinary(l line, name string, warnings []string) {
 }
 
 // checkRunningNodeos checks a live node from its status, since a dry run may need as much memory again.
-func (e *exam) checkRunningNodeos(program, settings line) {
+func (e *exam) checkRunningNodeos(ctx context.Context, program, settings line) {
 	self, _ := e.self()
+	startsAgain := e.checkNextProgram(ctx, program)
 	switch {
 	case self.Node != "running":
 		program.unknown("the node is starting or stopping, or its manager does not answer")
-	case !e.cfg.MaySign():
-		program.ok("%s is running", self.NodeVersion)
-	case self.Fit:
-		program.ok("%s is running, and the member is fit to sign", self.NodeVersion)
-	default:
+	case e.cfg.MaySign() && !self.Fit:
 		program.warn("roundtable members show "+self.ID, "%s is running, but the member is not fit: %s",
 			self.NodeVersion, self.Reason)
+	case !startsAgain:
+	case e.cfg.MaySign():
+		program.ok("%s is running, and the member is fit to sign", self.NodeVersion)
+	default:
+		program.ok("%s is running", self.NodeVersion)
 	}
 	switch {
 	case e.nodePreview == nil:
@@ -156,6 +165,10 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	if versionErr == nil {
 		name += " " + version.String()
 	}
+	if !e.cfg.MaySign() && errors.Is(versionErr, node.ErrCannotLoad) {
+		l.failWith(versionErr, programFix)
+		return false
+	}
 	if !e.cfg.MaySign() {
 		if versionErr != nil {
 			l.unknown("%v", versionErr)
@@ -164,15 +177,16 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 		}
 		return true
 	}
-	switch warnings, err := e.Host.CheckProgram(ctx, p); {
-	case len(warnings) > 0:
-		warnAboutBinary(l, name, warnings)
+	warnings, err := e.Host.CheckProgram(ctx, p)
+	warnAboutBinary(l, name, warnings)
+	switch {
+	case err == nil && len(warnings) > 0:
 	case err == nil:
 		l.ok("%s works with the signing gate", name)
 	case errors.Is(err, node.ErrGateUnsupported):
 		l.fail(programFix, "%s: %v", name, err)
 	case versionErr != nil:
-		l.fail(programFix, "%v", err)
+		l.failWith(err, programFix)
 		return false
 	default:
 		l.unknown("%s: %v", name, err)
@@ -202,12 +216,6 @@ func (e *exam) dryRun(ctx context.Context, l line) {
 	default:
 		l.ok("nodeos starts with this configuration on an empty chain")
 	}
-}
-
-func (e *exam) isNodeStuck() bool {
-	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
-		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
-	})
 }
 
 const (
@@ -245,16 +253,7 @@ func (e *exam) checkData(ctx context.Context) {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
 		}
-		switch {
-		case e.isNodeStuck():
-			l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
-				peerlogs.Explain(self.Head.Num))
-		case self.Peers == 0:
-			l.warn("check node.peers and p2p-peer-address in nodeos.ini, and that firewalls allow the p2p ports",
-				"the node is at block %d, and has no peers", self.Head.Num)
-		default:
-			l.ok("the node is at block %d, with %s", self.Head.Num, view.Plural(self.Peers, "peer"))
-		}
+		e.checkProgress(ctx, l, self)
 		return
 	}
 	if !e.nodeIsDown() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"slices"
 	"strconv"
@@ -54,6 +55,9 @@ func FindSandbox(ctx context.Context, host Host, c *config.Config) Sandbox {
 // process is in a container whose processes cannot be seen from here.
 func serverMounts(ctx context.Context, socket string) (nodedirs.Mounts, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, nil // no manager runs
 	}

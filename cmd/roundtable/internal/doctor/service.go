@@ -132,7 +132,7 @@ func (e *exam) checkNeighbors() {
 		}
 		switch {
 		case n.Config == nil:
-			l.unknown("its config.toml cannot be read; run this as root")
+			l.unknown("its config.toml cannot be read%s; if access is denied, run this as root", because(n.Err))
 		case n.Config.Cluster.Name == e.cfg.Cluster.Name:
 			l.warn("give each cluster its own name, and each member of a cluster its own host",
 				"its cluster is also called %s, so their alerts look alike", e.cfg.Cluster.Name)

@@ -20,6 +20,7 @@ type Neighbor struct {
 	Name   instance.Name
 	UID    int            // the home's owner
 	Config *config.Config // nil if unreadable; reading usually requires root
+	Err    error          // why Config is nil or invalid
 
 	folders []string // see chainFolders
 }
@@ -39,8 +40,8 @@ func Find(root, home string) ([]Neighbor, error) {
 		if info, err := os.Stat(other.Home); err == nil {
 			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
 		}
-		environ, _ := instance.Environment(root, other.Home)                              // only root may be able to read it
-		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), environ, nil) // invalid configs have ports too
+		environ, _ := instance.Environment(root, other.Home)                                  // only root may be able to read it
+		n.Config, n.Err = config.Load(filepath.Join(other.Home, "config.toml"), environ, nil) // invalid configs have ports too
 		if n.Config != nil {
 			n.folders = chainFolders(n.Config)
 		}

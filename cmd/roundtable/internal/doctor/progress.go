@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/feature/peerlogs"
+)
+
+// checkProgress reports why a running node gets no blocks. The peers come first: without one that has the blocks, a
+// node would be just as stuck after a restore.
+func (e *exam) checkProgress(ctx context.Context, l line, self wire.Member) {
+	var unresolved error
+	if self.Peers == 0 || firststart.IsBehind(*e.cluster, self) {
+		unresolved = CheckPeerNames(ctx, e.Host.Resolver, e.nodePreview.Setup)
+	}
+	peers := view.Plural(self.Peers, "peer")
+	switch {
+	case unresolved != nil:
+		l.warn(NamesFix+"; the peers are in node.peers, and p2p-peer-address in nodeos.ini",
+			"the node is at block %d, with %s; %v", self.Head.Num, peers, unresolved)
+	case self.Peers == 0:
+		l.warn("check node.peers and p2p-peer-address in nodeos.ini, and that firewalls allow the p2p ports",
+			"the node is at block %d, and has no peers", self.Head.Num)
+	case e.isNodeStuck():
+		l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
+			peerlogs.Explain(self.Head.Num))
+	default:
+		l.ok("the node is at block %d, with %s", self.Head.Num, peers)
+	}
+}
+
+func (e *exam) isNodeStuck() bool {
+	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
+		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
+	})
+}
