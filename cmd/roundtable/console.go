@@ -94,7 +94,7 @@ func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return f(cmd, args, con)
+		return explainMissingHome(cmd, f(cmd, args, con))
 	}
 	return cmd
 }
