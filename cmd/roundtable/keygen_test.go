@@ -1,10 +1,12 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/test/files"
 )
@@ -22,5 +24,15 @@ func TestKeygenMakesBothKinds(t *testing.T) {
 		if text := files.Read(t, file); !strings.Contains(text, want.identity) || !strings.Contains(text, got) {
 			t.Errorf("%s: the file lacks its recipient, or a key that begins with %q", flag, want.identity)
 		}
+	}
+}
+
+func TestKeygenEndsWithTheAdviceToKeepThePrivateKey(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "backup.key")
+	var screen strings.Builder
+	run([]string{"backup", "keygen", file}, machine{stdout: &screen, stderr: &screen, getenv: os.Getenv, now: time.Now})
+	_, afterPublicKey, _ := strings.Cut(screen.String(), "age1")
+	if want := "Keep a copy of the private key, " + file; !strings.Contains(afterPublicKey, want) {
+		t.Errorf("got %q, want %q after the public key", screen.String(), want)
 	}
 }

@@ -287,10 +287,15 @@ the key, they cannot be read.`,
 		if con.human() {
 			con.err.Line("the key is in %s; its public key (the age recipient):", args[0])
 		}
-		return con.showLine(struct {
+		err = con.showLine(struct {
 			File      string `json:"file"`
 			Recipient string `json:"recipient"`
 		}{args[0], recipient}, "%s", recipient)
+		if con.human() { // last, since a post-quantum public key fills the screen
+			con.err.Line("\nKeep a copy of the private key, %s, away from the members and from the backups. "+
+				"Without it, no backup can be restored.", args[0])
+		}
+		return err
 	})
 	cmd.Flags().BoolVar(&classic, "classic", false,
 		"make an X25519 key instead of a post-quantum one, for a repository that already has such a key")
