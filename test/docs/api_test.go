@@ -147,6 +147,7 @@ func apiText(s spec) string {
 	if about := s.object.object("info").paragraphs("description"); about != "" {
 		b.WriteString(about + "\n")
 	}
+	b.WriteString("\n## Requests\n\nEach has the role that it needs, and the parameters that no earlier one has explained.\n")
 	told := known{}
 	paths := s.object.object("paths")
 	for _, path := range paths.keys {
@@ -157,11 +158,14 @@ func apiText(s spec) string {
 			}
 		}
 	}
-	b.WriteString("\n## Fields\n")
+	b.WriteString("\n## Fields\n\nThese are the objects in requests and responses, without the fields that their names explain.\n")
 	schemas := s.object.object("components").object("schemas")
 	for _, n := range schemas.keys {
 		var fields strings.Builder
 		s.schema(&fields, schemas.object(n), told)
+		if strings.HasSuffix(fields.String(), "\n\n") { // a description alone would not say what the object has
+			fields.WriteString(s.fieldNames(schemas.object(n)))
+		}
 		if fields.Len() > 0 {
 			fmt.Fprintf(&b, "\n### <a id=\"shape-%s\"></a>%s\n\n%s", strings.ToLower(n), n, fields.String())
 		}
@@ -207,6 +211,18 @@ func (s spec) schema(b *strings.Builder, o object, told known) {
 			fmt.Fprintf(b, "- `%s`: %s\n", f.name, about)
 		}
 	}
+}
+
+// fieldNames returns a line with the names of an object's fields, or "" if it has none.
+func (s spec) fieldNames(o object) string {
+	var names []string
+	for _, f := range s.fields(o) {
+		names = append(names, "`"+f.name+"`")
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "Fields: " + strings.Join(names, ", ") + "\n"
 }
 
 type namedSchema struct {
