@@ -37,9 +37,10 @@ func backupCreateCommand() *cobra.Command {
 		Use: "create", Aliases: []string{"make"}, Short: "Back up a standby", Args: cobra.NoArgs,
 		Long: `Backs up the node of a standby. There are two kinds of backup (--kind).
 
-A data backup has the block log and the state, but no state history or traces. The member stops the
-node cleanly, copies its state on the local disk, restarts the node and then uploads the copy. If
-there is no room for a copy, the node stays down until the upload ends.
+A data backup, the default, has the whole block log and the state, so it can be very large. It has no
+state history or traces. The member stops the node cleanly, copies its state on the local disk,
+restarts the node and then uploads the copy. If there is no room for a copy, the node stays down
+until the upload ends.
 
 A snapshot backup is a chain snapshot, which nodeos writes while it keeps running.
 
