@@ -17,8 +17,8 @@ const minStepAsideInterval = 10 * time.Minute
 
 // refusedWith reports whether a peer refused a stream for the given reason.
 func refusedWith(err, reason error) bool {
-	var refused *refusedError
-	return errors.As(err, &refused) && refused.reason == reason.Error()
+	refused, ok := errors.AsType[*refusedError](err)
+	return ok && refused.reason == reason.Error()
 }
 
 // stepAside transfers the leadership if a follower rejects this leader. Only manageMembership calls it.

@@ -236,7 +236,7 @@ func (f *fetch) copy(ctx context.Context) error {
 		return unreadable(err)
 	}
 	err = f.write(contextReader{ctx, from}, metadata{Source: f.source, SHA256: f.SHA256, Size: info.Size()}, 0)
-	if p := (*Problem)(nil); err != nil && ctx.Err() == nil && !errors.As(err, &p) {
+	if _, known := errors.AsType[*Problem](err); err != nil && ctx.Err() == nil && !known {
 		return unreadable(err)
 	}
 	return err

@@ -44,8 +44,8 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, e
 		if ctx.Err() != nil {
 			return
 		}
-		lost := new(connectionError)
-		if err != nil && (!listed || !errors.As(err, &lost)) { // report a lost connection only if reconnecting fails
+		_, lost := errors.AsType[*connectionError](err)
+		if err != nil && (!listed || !lost) { // report a lost connection only if reconnecting fails
 			report(nil, err)
 		}
 		if time.Since(begun) > maxRetryDelay { // it worked for a while

@@ -115,6 +115,6 @@ func Refused(err error) bool {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok { // errors.As would find only the first one
 		return !slices.ContainsFunc(joined.Unwrap(), func(e error) bool { return !Refused(e) })
 	}
-	var r *fsm.Refusal
-	return errors.As(err, &r)
+	_, ok := errors.AsType[*fsm.Refusal](err)
+	return ok
 }

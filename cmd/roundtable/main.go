@@ -49,8 +49,7 @@ func run(args []string, m machine) int {
 	root.SetArgs(args)
 	root.SetFlagErrorFunc(flagErrorHandler(args))
 	cmd, err := root.ExecuteContextC(context.WithValue(context.Background(), machineKey{}, m))
-	var f *exit.Error
-	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
+	if _, ok := errors.AsType[*exit.Error](err); err != nil && !started && !ok { // cobra rejected the command line
 		err = exit.Usagef("see: "+cmd.CommandPath()+" --help", "%v", err)
 	}
 	if format := machineReadableFormat(cmd, args, !started); format != "" {

@@ -92,8 +92,7 @@ const (
 func watchNode(ctx context.Context, con *console, o watchOptions) error {
 	n, err := findNode(con.err, o)
 	if err != nil {
-		var f *exit.Error
-		if o.once && errors.As(err, &f) {
+		if f, ok := errors.AsType[*exit.Error](err); ok && o.once {
 			f.Code = nagios["unknown"].code
 		}
 		return err

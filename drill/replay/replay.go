@@ -206,7 +206,7 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 			next, result := state.Apply(entry)
 			if r != nil {
 				r.Epochs = trackEpochs(r.Epochs, state, next, entry)
-				if refusal := (*fsm.Refusal)(nil); errors.As(result.Err, &refusal) {
+				if refusal, ok := errors.AsType[*fsm.Refusal](result.Err); ok {
 					r.Refused[refusal.Rule]++
 				}
 			}

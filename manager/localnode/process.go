@@ -97,8 +97,8 @@ func waitsForData(st node.Status) bool {
 // rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, timeout time.Duration) error {
 	const interval = 100 * time.Millisecond
-	var first *exitError
-	if !errors.As(err, &first) || !first.exit.External() {
+	first, ok := errors.AsType[*exitError](err)
+	if !ok || !first.exit.External() {
 		return err
 	}
 	crashes := n.Supervisor.Status().Crashes

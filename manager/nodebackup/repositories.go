@@ -293,7 +293,7 @@ func unreadableText(unreadable []*worker.Failure) (text string) {
 }
 
 func wrapDamaged(err error) error {
-	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
+	if _, ok := errors.AsType[*backup.Damage](err); ok {
 		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)
 	}
 	return err

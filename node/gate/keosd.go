@@ -170,7 +170,7 @@ func (s *KeosdSigner) call(ctx context.Context, path string, in, out any) error 
 }
 
 func (s *KeosdSigner) transportError(err error) error {
-	if failed := new(url.Error); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err // strip the method and the URL
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -219,8 +219,7 @@ func (p *peer) readFailed(err error) {
 	case errors.Is(err, unix.ECONNRESET):
 		p.net.log.logFrom("net-1", logNet, levelError, netSite(2939, "operator()"), "%s Error reading message: Connection reset by peer", p)
 	default:
-		var timeout net.Error
-		if errors.As(err, &timeout) && timeout.Timeout() {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 			p.net.warn(1580, "check_heartbeat", "%s heartbeat timed out", p)
 		}
 	}

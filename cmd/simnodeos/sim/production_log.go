@@ -77,8 +77,8 @@ func (l productionLog) returned(num uint32, produced bool) {
 
 // failed writes the FAILED and ABORT lines.
 func (l productionLog) failed(err error) {
-	var exception *chainError
-	if !errors.As(err, &exception) {
+	exception, ok := errors.AsType[*chainError](err)
+	if !ok {
 		exception = newError(0, "exception", "unspecified", err.Error(), "", siteFailure)
 	}
 	l.out.log(logDefault, levelWarn, siteFailure, "%s", exception.detail())

@@ -97,8 +97,8 @@ func (p *keosdProvider) sign(digest Hash) (string, error) {
 			path = "/" + rest
 		}
 		path, _, _ = strings.Cut(path, "?")
-		if i := strings.LastIndexByte(authority, '@'); i >= 0 {
-			authority = authority[i+1:]
+		if _, host, ok := strings.CutLast(authority, "@"); ok {
+			authority = host
 		}
 		addr = authority
 		if !strings.Contains(authority, ":") {

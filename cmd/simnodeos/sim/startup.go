@@ -107,8 +107,8 @@ func (n *Node) calibrate() {
 
 // pluginFailed logs an exception as nodeos does when it fails to start, and adds the rethrow entry.
 func (n *Node) pluginFailed(plugin string, err error, at site) error {
-	var e *chainError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*chainError](err)
+	if !ok {
 		return err
 	}
 	n.log.log(logDefault, levelWarn, at, "%s", e.detail())

@@ -48,8 +48,7 @@ func statements(text []byte) (list []statement) {
 // setKey assigns a dotted key, or removes it if value is nil, and leaves the rest of the text as it is. It cannot edit
 // an inline table, so the caller must check the result.
 func setKey(text []byte, key string, value []byte) []byte {
-	dot := strings.LastIndexByte(key, '.')
-	section := key[:dot]
+	section, ownName, _ := strings.CutLast(key, ".")
 	var last *statement // the last statement in the key's section
 	for _, s := range statements(text) {
 		switch {
@@ -67,7 +66,7 @@ func setKey(text []byte, key string, value []byte) []byte {
 	newline := textfile.Newline(text)
 	text = textfile.Append(text, nil) // end the last line
 	at := len(text)
-	name := newline + "[" + section + "]" + newline + key[dot+1:]
+	name := newline + "[" + section + "]" + newline + ownName
 	if last != nil {
 		at = last.end + bytes.IndexByte(tomlfile.Parsable(text)[last.end:], '\n') + 1
 		name = strings.TrimPrefix(key, last.table+".")
