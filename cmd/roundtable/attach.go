@@ -264,7 +264,7 @@ func newSteps(con *console, home string) (steps *attach.Steps, done func(), err 
 		defer mu.Unlock()
 		con.err.Line("%s", exit.Scrub(fmt.Sprintf(format, args...))) // it may quote the operator's commands
 	}
-	r := new(runner)
+	r := &runner{logf: logf}
 	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{cl: cl, home: home}, Now: con.now, Say: logf}
 	return steps, func() { r.close(logf) }, nil
 }

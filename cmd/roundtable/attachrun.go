@@ -2,52 +2,98 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 
+	"roundtable/attach"
 	"roundtable/internal/lib/child"
 )
 
 // runner runs external commands for attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped
-// SSH connection reaches the command or a node that it starts. Output goes to a file, which that node may keep open.
+// SSH connection reaches the command or a node that it starts. Output goes to files, which that node may keep open.
 type runner struct {
-	mu   sync.Mutex
-	open map[string]string // maps the output files still in use to their command lines
+	logf func(format string, args ...any) // shows the commands' warnings, if set
+
+	mu     sync.Mutex
+	open   map[string]string // maps the output files still in use to their command lines
+	warned []string
 }
 
-// run runs a program and waits for it. When ctx is done, it kills the program's whole process group.
+// localSystem returns this machine for a command that starts no node.
+func localSystem(con *console) *attach.System {
+	r := &runner{logf: con.err.Line}
+	return attach.ThisSystem(r.run)
+}
+
+// run runs a program, waits for it, and returns its standard output. When ctx is done, it kills the program's whole
+// process group.
 func (r *runner) run(ctx context.Context, program string, args ...string) (string, error) {
 	line := program + " " + strings.Join(args, " ")
-	out, err := os.CreateTemp("", "roundtable-*.log")
+	stdout, err := r.createOutput(line)
 	if err != nil {
 		return "", err
 	}
-	defer out.Close()
-	r.track(out.Name(), line)
+	defer stdout.Close()
+	stderr, err := r.createOutput(line)
+	if err != nil {
+		r.removeOutputs(stdout)
+		return "", err
+	}
+	defer stderr.Close()
 	c := exec.CommandContext(ctx, program, args...)
-	c.Stdout = out
-	c.Stderr = out
+	c.Stdout = stdout
+	c.Stderr = stderr
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	failed := child.Run(c, child.Options{NewSession: true, SpareGroup: true, User: child.UserOf(ctx)})
-	text, err := os.ReadFile(out.Name())
-	forget := func() {
-		r.track(out.Name(), "")
-		_ = os.Remove(out.Name())
-	}
+	answer, answerErr := os.ReadFile(stdout.Name())
+	messages, messagesErr := os.ReadFile(stderr.Name())
 	if c.Process != nil && syscall.Kill(-c.Process.Pid, 0) == nil {
-		context.AfterFunc(ctx, func() { _ = c.Cancel(); forget() })
+		context.AfterFunc(ctx, func() { _ = c.Cancel(); r.removeOutputs(stdout, stderr) })
 	} else {
-		forget()
+		r.removeOutputs(stdout, stderr)
 	}
 	if failed != nil {
-		return "", fmt.Errorf("%s: %w\n%s", line, failed, lastLines(string(text)))
+		printed := lastLines(string(answer)) + "\n" + lastLines(string(messages)) // scripts complain on either stream
+		return "", fmt.Errorf("%s: %w\n%s", line, failed, strings.TrimSpace(printed))
 	}
-	return string(text), err
+	r.warn(program, lastLines(string(messages)))
+	return string(answer), errors.Join(answerErr, messagesErr)
+}
+
+// warn shows what a successful program wrote to standard error. An engine repeats its warning at every call, so each
+// text is shown once.
+func (r *runner) warn(program, text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if text == "" || r.logf == nil || slices.Contains(r.warned, text) {
+		return
+	}
+	r.warned = append(r.warned, text)
+	r.logf("%s says: %s", filepath.Base(program), text)
+}
+
+func (r *runner) createOutput(line string) (*os.File, error) {
+	file, err := os.CreateTemp("", "roundtable-*.log")
+	if err != nil {
+		return nil, err
+	}
+	r.track(file.Name(), line)
+	return file, nil
+}
+
+func (r *runner) removeOutputs(files ...*os.File) {
+	for _, file := range files {
+		r.track(file.Name(), "")
+		_ = os.Remove(file.Name())
+	}
 }
 
 func (r *runner) track(file, line string) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -33,6 +34,24 @@ func TestRunnerKillsBackgroundJobs(t *testing.T) {
 	cancel()
 	if text, err := io.ReadAll(f); err != nil || len(text) > 0 {
 		t.Errorf("%q, %v", text, err)
+	}
+}
+
+func TestAWarningIsShownOnceAndIsNoPartOfTheAnswer(t *testing.T) {
+	var shown []string
+	r := &runner{logf: func(format string, args ...any) { shown = append(shown, fmt.Sprintf(format, args...)) }}
+	defer r.close(t.Logf)
+	for range 2 {
+		if out, err := r.run(t.Context(), "/bin/sh", "-c", "echo WARNING >&2; echo []"); err != nil || out != "[]\n" {
+			t.Errorf("got %q and %v, want the standard output alone", out, err)
+		}
+	}
+	if got, want := strings.Join(shown, "\n"), "sh says: WARNING"; got != want {
+		t.Errorf("shown: %q, want %q", got, want)
+	}
+	_, err := r.run(t.Context(), "/bin/sh", "-c", "printf first; echo second >&2; exit 1")
+	if err == nil || !strings.HasSuffix(err.Error(), "\nfirst\nsecond") {
+		t.Errorf("got %v, want an error with both streams", err)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/transfer"
@@ -116,7 +115,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 		if err != nil {
 			return err
 		}
-		if err := attach.ThisSystem(new(runner).run).Allow(cmd.Context(), name.Home(), dir); err != nil {
+		if err := localSystem(con).Allow(cmd.Context(), name.Home(), dir); err != nil {
 			return explainAttach(err)
 		}
 		return con.showLine(homePath{dir}, "%s may write to %s after: systemctl restart %s", name.Unit(), dir, name.Service())

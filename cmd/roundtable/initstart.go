@@ -15,7 +15,6 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
@@ -69,7 +68,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
-	if err := allowLinkedHome(cmd.Context(), name); err != nil {
+	if err := allowLinkedHome(cmd.Context(), con, name); err != nil {
 		return err
 	}
 	doctorOpts, err := doctorOptions(cmd.Context(), con, o.Home)
@@ -106,11 +105,11 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 }
 
 // allowLinkedHome prepares the unit for a home that is a link, as home allow does.
-func allowLinkedHome(ctx context.Context, name instance.Name) error {
+func allowLinkedHome(ctx context.Context, con *console, name instance.Name) error {
 	if !fsutil.IsLink(name.Home()) {
 		return nil
 	}
-	if err := attach.ThisSystem(new(runner).run).Allow(ctx, name.Home(), name.Home()); err != nil {
+	if err := localSystem(con).Allow(ctx, name.Home(), name.Home()); err != nil {
 		return explainAttach(err)
 	}
 	return nil
