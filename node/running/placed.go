@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -15,11 +16,14 @@ type Placed struct {
 	UserUnit  string // unit of a systemd user instance
 	Container string // container id
 	Engine    string // docker, podman, kubernetes
+
+	RootlessUID int // the user whose own engine runs the container; 0 for the system's engine
 }
 
 var (
-	containerID = regexp.MustCompile(`^(?:(docker|libpod|cri-containerd|crio)-)?([0-9a-f]{64})(?:\.scope)?$`)
-	engines     = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
+	containerID  = regexp.MustCompile(`^(?:(docker|libpod|cri-containerd|crio)-)?([0-9a-f]{64})(?:\.scope)?$`)
+	userInstance = regexp.MustCompile(`/user@(\d+)\.service/`)
+	engines      = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
 )
 
 // placement returns a process's innermost unit or container. It ignores the one that we run in, which did not start
@@ -60,7 +64,7 @@ func parsePlacement(group string) Placed {
 					engine = "podman"
 				}
 			}
-			return Placed{Container: m[2], Engine: engine}
+			return Placed{Container: m[2], Engine: engine, RootlessUID: userInstanceUID(group)}
 		}
 		if strings.HasSuffix(part, ".service") {
 			if strings.HasPrefix(part, "user@") {
@@ -74,4 +78,12 @@ func parsePlacement(group string) Placed {
 		}
 	}
 	return Placed{}
+}
+
+// userInstanceUID returns the user whose instance of systemd has a control group, or 0.
+func userInstanceUID(group string) (uid int) {
+	if m := userInstance.FindStringSubmatch(group); m != nil {
+		uid, _ = strconv.Atoi(m[1]) // it has only digits
+	}
+	return uid
 }

@@ -48,6 +48,9 @@ func TestPlaced(t *testing.T) {
 		"/user.slice/user-1000.slice/user@1000.service/app.slice/nodeos.service":       {UserUnit: "nodeos.service"},
 		"/user.slice/user-1000.slice/user@1000.service/app.slice/app-gnome-term.scope": {},
 		"/": {},
+		"/user.slice/user-1000.slice/user@1000.service/user.slice/libpod-" + id + ".scope/container": {
+			Container: id, Engine: "podman", RootlessUID: 1000,
+		},
 	} {
 		if got := parsePlacement(group); got != want {
 			t.Errorf("%s: %+v, want %+v", group, got, want)
