@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,13 +25,16 @@ type container struct {
 	Image  string // its ID
 	State  struct{ Status string }
 	Config struct {
-		Image string
-		Env   []string
+		Image  string
+		Env    []string
+		Labels map[string]string
 	}
+	Pod        string // Podman's
 	Mounts     []mount
 	HostConfig struct {
-		AutoRemove    bool
-		RestartPolicy struct {
+		AutoRemove                    bool
+		NetworkMode, PidMode, IpcMode string // container:ID if it uses the namespace of another container
+		RestartPolicy                 struct {
 			Name              string
 			MaximumRetryCount int
 		}
@@ -61,6 +65,11 @@ type network struct {
 func isEngine(program string) bool { return program == "docker" || program == "podman" }
 
 func (c *container) name() string { return strings.TrimPrefix(c.Name, "/") }
+
+// isActive reports whether the container has processes, or the engine is about to start them again.
+func (c *container) isActive() bool {
+	return slices.Contains([]string{"running", "restarting", "paused", "stopping"}, c.State.Status)
+}
 
 // restartPolicy returns the policy as the option --restart takes it.
 func (c *container) restartPolicy() string {
@@ -101,12 +110,30 @@ func (c *container) mentionsNodeos() bool {
 
 var (
 	errNoContainer = errors.New("no such container")
-	// notFound matches what the engines say about a container or network that does not exist.
-	notFound = regexp.MustCompile(`(?i)no such (container|object|network)|network (\S+ )?not found`)
+	// notFound matches the engines' error for a container or network that does not exist, but none of their warnings.
+	notFound = regexp.MustCompile(`(?im)^error\b.*(no such (container|object|network)|network (\S+ )?not found)`)
 )
 
+// inspect returns the container of a running node. Each user has an engine of its own for rootless containers, which
+// root's does not know.
 func (s *System) inspect(ctx context.Context, n *running.Node) (*container, error) {
-	return s.inspectContainer(ctx, n.Engine, n.Container)
+	c, err := s.inspectContainer(ctx, n.Engine, n.Container)
+	isOtherUsers := n.RootlessUID != 0 && n.RootlessUID != os.Geteuid()
+	switch {
+	case err != nil && isOtherUsers:
+		user := userName(n.RootlessUID)
+		return nil, &Problem{
+			fmt.Sprintf("nodeos runs in a rootless container of user %s, which only that user's %s knows", user, n.Engine),
+			fmt.Sprintf("log in as %s and run attach there, with --home, --manager-start and --manager-stop", user),
+		}
+	case errors.Is(err, errNoContainer):
+		return nil, &Problem{
+			fmt.Sprintf("nodeos runs in the container %.12s, which belongs to another engine than this user's %s",
+				n.Container, n.Engine),
+			"run attach with the user and the environment that started it, such as DOCKER_HOST",
+		}
+	}
+	return c, err
 }
 
 // inspectContainer looks a container up by its ID or name. It returns errNoContainer if the engine knows none.
@@ -247,6 +274,9 @@ func (s *System) checkContainerStarts(ctx context.Context, r *Record) error {
 		return &Problem{what + " is paused", "run: " + engine + " unpause " + c.name()}
 	case "dead", "removing":
 		return &Problem{what + " is being removed", recreate}
+	}
+	if c.HostConfig.AutoRemove {
+		return &Problem{what + " is removed when it stops (--rm)", "specify a start command that creates it again"}
 	}
 	for _, m := range c.Mounts {
 		if m.Type != "bind" {

@@ -7,6 +7,7 @@
 //
 //   - Every check (checks.go) runs before the question and again before the first stop, on the host as it is then. A
 //     check that cannot tell has failed, unless nothing that works would be stopped.
+//   - Nothing is stopped if the stop would also end something that matters (stopeffect.go), and no stop kills nodeos.
 //   - After a failure, a move reverses only the steps that it, or the run that it resumes, has begun.
 //   - The cluster takes over only when the old node has stopped signing (see takeOverEarly) and its config.ini has been
 //     replaced by one that nodeos refuses, so that no unit, timer or script can start it again.

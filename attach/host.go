@@ -16,7 +16,8 @@ import (
 
 // System gives attach access to the local machine.
 type System struct {
-	// Run runs a program. When ctx is done, it should kill the program and any processes left behind.
+	// Run runs a program, and returns its standard output. When ctx is done, it should kill the program and any processes
+	// left behind.
 	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
 	Proc running.Proc
 	Etc  string // /etc
@@ -36,6 +37,7 @@ type host interface {
 	Find() (all []running.Node, hidden int, err error)
 	Using(dataDir string) ([]running.Node, error)
 	Alive(running.Process) (bool, error)
+	Tasks() ([]running.Task, error)
 	terminate(pid int) error
 	managerRunning(home string) (bool, error)
 	// reserve prevents a manager from starting its node on the data directory until release is called or this process

@@ -37,6 +37,16 @@ func (j *job) finished() bool {
 	}
 }
 
+// wait returns the command's error, or one of its own after the limit.
+func (j *job) wait(limit time.Duration) error {
+	select {
+	case <-j.done:
+		return j.err
+	case <-time.After(limit):
+		return errors.New("the command has not returned")
+	}
+}
+
 // finishedFor reports whether the command exited at least d ago.
 func (j *job) finishedFor(d time.Duration, now time.Time) bool {
 	return j.finished() && now.Sub(j.ended) >= d
@@ -70,7 +80,7 @@ func (s *Steps) finishStop(j *job, grace time.Duration) {
 }
 
 // stopGracePeriod returns the time limit for finishStop. A script gets a fraction of the gap between our windows.
-// systemctl and docker get longer, because killing them would not cancel the stop they requested.
+// A unit and a container get longer, because they must have stopped before they can start again.
 func (m *move) stopGracePeriod(script bool) time.Duration {
 	if !script {
 		return time.Minute

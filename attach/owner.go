@@ -51,10 +51,13 @@ func (s *System) stop(ctx context.Context, r *Record, isRunning bool) error {
 		return err
 	case o.Container != "":
 		return s.stopContainer(ctx, r, isRunning)
-	case isRunning:
-		return s.shell(ctx, r, r.nodeCommand(o.Stop))
+	case !isRunning:
+		return nil
 	}
-	return nil
+	if err := s.endContainedNodes(ctx, r); err != nil {
+		return err
+	}
+	return s.shell(ctx, r, r.nodeCommand(o.Stop))
 }
 
 func (s *System) stopContainer(ctx context.Context, r *Record, isRunning bool) error {
@@ -68,33 +71,25 @@ func (s *System) stopContainer(ctx context.Context, r *Record, isRunning bool) e
 	if err := s.setRestart(ctx, o, "no"); err != nil {
 		return err
 	}
-	return s.haltContainer(ctx, o)
+	return s.haltContainer(ctx, r, o)
 }
 
-func (s *System) haltContainer(ctx context.Context, o Owner) error {
-	_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
-	return err
-}
-
+// startContainer gives the container its restart policy back, even if the start fails.
 func (s *System) startContainer(ctx context.Context, r *Record, isRunning bool) error {
 	c, err := s.findContainer(ctx, r)
 	if err != nil {
 		return err
 	}
 	o := r.Owner.of(c)
-	// A container that was started on the guard file keeps failing. The engine then waits up to a minute between its
-	// attempts, and ignores a start.
-	if !isRunning && c.State.Status == "restarting" {
-		if err := s.haltContainer(ctx, o); err != nil {
-			return err
-		}
+	// The engine ignores a start while an entry script has outlived nodeos, and while it waits to retry a container
+	// that has failed on the guard file.
+	if !isRunning && c.isActive() {
+		err = s.haltContainer(ctx, r, o)
 	}
-	if !isRunning {
-		if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
-			return err
-		}
+	if !isRunning && err == nil {
+		_, err = s.Run(ctx, o.Engine, "start", o.Container)
 	}
-	return s.setRestart(ctx, o, o.Restart)
+	return errors.Join(err, s.setRestart(ctx, o, o.Restart))
 }
 
 // setRestart sets a container's restart policy. A container that had no policy is left alone, because older podman
@@ -107,32 +102,59 @@ func (s *System) setRestart(ctx context.Context, o Owner, policy string) error {
 	return err
 }
 
-const unitGuard = `# roundtable attach: this node belongs to the manager in %s until roundtable detach.
-[Unit]
-AssertPathExists=!%s
-[Service]
+// The parts of the old unit's drop-in.
+const (
+	unitHeader = "# roundtable attach: this node belongs to the manager in %s until roundtable detach.\n"
+	unitBlock  = "[Unit]\nAssertPathExists=!%s\n"
+	unitNoKill = `[Service]
 # A nodeos that is killed while it writes its state leaves a database that no node can use.
-TimeoutStopSec=1h
+TimeoutStopSec=infinity
+SendSIGKILL=no
 `
+)
 
-// blockUnit keeps a unit from starting, whether at boot, by a timer, by another unit or by hand. It also
-// gives nodeos time to stop.
+// blockUnit keeps a unit from starting, whether at boot, by a timer, by another unit or by hand. It also keeps systemd
+// from killing nodeos.
 func (s *System) blockUnit(ctx context.Context, r *Record) error {
 	file := filepath.Join(r.Home, RecordName)
-	text := fmt.Sprintf(unitGuard, r.Home, strings.ReplaceAll(file, "%", "%%"))
-	if err := s.writeWorldReadable(s.dropIn(r.Owner.Unit), text); err != nil {
+	block := fmt.Sprintf(unitBlock, strings.ReplaceAll(file, "%", "%%"))
+	return s.writeDropIn(ctx, r, block+unitNoKill)
+}
+
+func (s *System) writeDropIn(ctx context.Context, r *Record, settings string) error {
+	if err := s.writeWorldReadable(s.dropIn(r.Owner.Unit), fmt.Sprintf(unitHeader, r.Home)+settings); err != nil {
 		return err
 	}
 	_, err := s.Run(ctx, "systemctl", "daemon-reload")
 	return err
 }
 
+// releaseRunningUnit is unblockUnit for a unit whose nodeos still runs. A stop that systemd has begun cannot be canceled,
+// and the unit's own time limit would end it with a kill. Such a unit keeps unitNoKill, and starts again after the stop.
+func (s *System) releaseRunningUnit(ctx context.Context, r *Record) error {
+	unit := r.Owner.Unit
+	shown, err := s.Run(ctx, "systemctl", "show", "--property=ActiveState", unit)
+	if err == nil && ParseUnit(shown)["ActiveState"] != "deactivating" {
+		return s.unblockUnit(ctx, unit)
+	}
+	if err := s.writeDropIn(ctx, r, unitNoKill); err != nil {
+		return err
+	}
+	if _, err := s.Run(ctx, "systemctl", "start", "--no-block", unit); err != nil {
+		return err
+	}
+	return fmt.Errorf("systemd may still be stopping it; %s keeps it from killing nodeos: remove that file once the unit is active",
+		s.dropIn(unit))
+}
+
 // start undoes stop's changes to the owner and starts the old node, unless it is running.
 func (s *System) start(ctx context.Context, r *Record, isRunning bool) error {
 	o := r.Owner
 	switch {
+	case o.Unit != "" && isRunning:
+		return s.releaseRunningUnit(ctx, r)
 	case o.Unit != "":
-		if err := s.unblockUnit(ctx, o.Unit); err != nil || isRunning {
+		if err := s.unblockUnit(ctx, o.Unit); err != nil {
 			return err
 		}
 		_, err := s.Run(ctx, "systemctl", "start", o.Unit)

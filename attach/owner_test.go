@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"roundtable/internal/lib/proc"
 	"roundtable/internal/lib/proc/proctest"
@@ -22,7 +24,7 @@ const inspected = `[{"Name":"/nodeos","HostConfig":{"AutoRemove":false,"RestartP
 // TestContainerIsStoppedAndStarted keeps the engine from starting the container, and gives it its policy back.
 func TestContainerIsStoppedAndStarted(t *testing.T) {
 	var lines []string
-	s := &System{Run: func(_ context.Context, program string, args ...string) (string, error) {
+	s := &System{Proc: running.Proc(t.TempDir()), Run: func(_ context.Context, program string, args ...string) (string, error) {
 		if args[0] != "inspect" {
 			lines = append(lines, program+" "+strings.Join(args, " "))
 		}
@@ -46,8 +48,7 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 		t.Error(err)
 	}
 	want := []string{
-		"docker update --restart=no c0ffee", "docker stop --time 600 c0ffee",
-		"docker start c0ffee", "docker update --restart=on-failure:5 c0ffee",
+		"docker update --restart=no c0ffee", "docker start c0ffee", "docker update --restart=on-failure:5 c0ffee",
 	}
 	if !slices.Equal(lines, want) {
 		t.Errorf("%q", lines)
@@ -122,14 +123,112 @@ func TestUnitGetsTimeToStop(t *testing.T) {
 		return "", err
 	}
 	must(t, s.stop(t.Context(), &Record{Owner: Owner{Unit: "bp.service"}}, true))
-	if !strings.Contains(string(atStop), "\nTimeoutStopSec=1h\n") {
+	if !strings.Contains(string(atStop), "\nTimeoutStopSec=infinity\nSendSIGKILL=no\n") {
 		t.Errorf("the unit was stopped with %q", atStop)
+	}
+}
+
+func TestARollbackLeavesNoTimeLimitOnAUnitThatIsStopping(t *testing.T) {
+	for state, wantKept := range map[string]bool{"active": false, "deactivating": true} {
+		s := &System{Etc: t.TempDir()}
+		s.Run = func(context.Context, string, ...string) (string, error) { return "ActiveState=" + state + "\n", nil }
+		r := &Record{Owner: Owner{Unit: "bp.service"}}
+		must(t, s.stop(t.Context(), r, true))
+		err := s.start(t.Context(), r, true)
+		text, _ := os.ReadFile(s.dropIn("bp.service"))
+		if strings.Contains(string(text), unitNoKill) != wantKept || strings.Contains(string(text), "Assert") || (err != nil) != wantKept {
+			t.Errorf("%s: got %v and the drop-in %q", state, err, text)
+		}
+	}
+}
+
+func TestANodeThatItsUnitDoesNotSignalIsStopped(t *testing.T) {
+	model(t, setup{Unit: true, Stop: "does nothing"}, 0, func(w *world) {
+		w.expect(w.attach(fault{}), true, "has not been stopped by its unit")
+	})
+}
+
+// containedHost has one nodeos in a container, which exits some time after SIGTERM, or never if that time is 0.
+type containedHost struct {
+	host
+	takes  time.Duration
+	endsAt time.Time
+}
+
+func (h *containedHost) runs() bool { return h.endsAt.IsZero() || time.Now().Before(h.endsAt) }
+
+func (h *containedHost) Using(string) ([]running.Node, error) {
+	if !h.runs() {
+		return nil, nil
+	}
+	return []running.Node{{PID: 41, Placed: running.Placed{Container: "id"}}}, nil
+}
+
+func (h *containedHost) terminate(int) error {
+	if h.takes > 0 {
+		h.endsAt = time.Now().Add(h.takes)
+	}
+	return nil
+}
+
+func TestNoEngineIsToldToStopAContainerWhileNodeosRuns(t *testing.T) {
+	byEngine := Owner{Engine: "docker", Container: "id", Restart: "no"}
+	for name, c := range map[string]struct {
+		owner Owner
+		takes time.Duration
+		want  string
+	}{
+		"a slow node":            {byEngine, 2 * time.Hour, "kill --signal TERM id, stop -t 0 id"},
+		"one that never ends":    {byEngine, 0, ""},
+		"the operator's command": {Owner{Stop: "docker stop bp"}, time.Hour, "-c docker stop bp"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var ctr container
+			ctr.State.Status = "running"
+			engine := fakeEngine{containers: map[string]container{"id": ctr}}
+			h := &containedHost{takes: c.takes}
+			s := &System{fakeHost: h, Run: func(ctx context.Context, program string, args ...string) (string, error) {
+				if args[0] != "inspect" && h.runs() {
+					t.Errorf("%s: %q while nodeos runs", name, args)
+				}
+				return engine.run(ctx, program, args...)
+			}}
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour)
+			defer cancel()
+			err := s.stop(ctx, &Record{Owner: c.owner}, true)
+			if got := strings.Join(engine.changes, ", "); got != c.want || (err == nil) != (c.takes > 0) {
+				t.Errorf("%s: got %q and %v, want %q", name, got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestAContainerThatFailsToStartGetsItsPolicyBack(t *testing.T) {
+	engine := fakeEngine{containers: map[string]container{"id": {}}}
+	s := &System{Proc: running.Proc(t.TempDir()), Run: func(ctx context.Context, program string, args ...string) (string, error) {
+		if args[0] == "start" {
+			return "", exitError(1)
+		}
+		return engine.run(ctx, program, args...)
+	}}
+	err := s.start(t.Context(), &Record{Owner: Owner{Engine: "docker", Container: "id", Restart: "always"}}, false)
+	if want := []string{"update --restart=always id"}; err == nil || !slices.Equal(engine.changes, want) {
+		t.Errorf("got %v and %q, want an error and %q", err, engine.changes, want)
+	}
+}
+
+func TestAWarningIsNotTakenForAMissingContainer(t *testing.T) {
+	s := &System{Run: func(context.Context, string, ...string) (string, error) {
+		return "", errors.New("podman inspect: exit status 125\nWARN[0000] network bp not found\nError: database is locked")
+	}}
+	if _, err := s.inspectContainer(t.Context(), "podman", "bp"); err == nil || errors.Is(err, errNoContainer) {
+		t.Errorf("got %v, want the engine's error", err)
 	}
 }
 
 // TestOldPodman cannot change a restart policy. That matters only if the container has one.
 func TestOldPodman(t *testing.T) {
-	s := &System{Run: func(_ context.Context, _ string, args ...string) (string, error) {
+	s := &System{Proc: running.Proc(t.TempDir()), Run: func(_ context.Context, _ string, args ...string) (string, error) {
 		if strings.HasPrefix(args[1], "--restart") {
 			return "", errors.New("unknown flag")
 		}

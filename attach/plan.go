@@ -74,7 +74,7 @@ type Plan struct {
 	evidence   evidence
 	verdict    verdict
 	role       string          // Options.Role
-	registered []node.Producer // the system contract's entries, for accounts outside the schedule
+	registered []node.Producer // the system contract's entries for Producers
 	cachedLog  []byte          // the tail of the old node's log, cached during observe
 
 	config       []byte            // the old config.ini
@@ -82,6 +82,8 @@ type Plan struct {
 	keys         []string          // the public keys of the manager's signer
 	finalizers   []string          // the node's public BLS keys
 	trialResults []string          // findings of the trial runs, shown in the plan
+	alsoStopped  []string          // the other processes that end with the old node
+	blockedUnits []string          // inactive units that cannot start without the old node's
 }
 
 // Find returns the running node that the options select.
@@ -175,6 +177,11 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, name := range slices.Concat(n.All("producer-name"), o.Producers) {
+		if !slices.Contains(p.Producers, name) {
+			p.Producers = append(p.Producers, name)
+		}
+	}
 	p.observe(ctx, s)
 	p.planEnvironment(o.ManagerStart != "")
 	for _, step := range []func() error{
@@ -256,13 +263,8 @@ func (p *Plan) checkTemplate(home string) error {
 	return err
 }
 
-// decide determines which accounts the cluster signs for, and whether the old node is the active producer.
+// decide determines whether the old node is the active producer.
 func (p *Plan) decide(o Options) (err error) {
-	for _, name := range slices.Concat(p.evidence.accounts, o.Producers) {
-		if !slices.Contains(p.Producers, name) {
-			p.Producers = append(p.Producers, name)
-		}
-	}
 	if o.Cluster != "" && len(p.Producers) == 0 && !p.NoProducer {
 		return &Problem{
 			"nodeos' configuration names no producer",

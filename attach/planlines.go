@@ -53,6 +53,12 @@ func (p *Plan) Lines() []string {
 		add("started: `%s`%s", r.Manager.Start, r.describeUser(r.managerCommand(r.Manager.Start)))
 	}
 	add("stopped: %s%s%s", r.Owner, r.describeUser(r.nodeCommand(r.Owner.Stop)), p.describeStop())
+	if len(p.alsoStopped) > 0 {
+		add("may end with it: %s", strings.Join(p.alsoStopped, ", "))
+	}
+	for _, unit := range p.blockedUnits {
+		add("warning: %s depends on the old node's unit, and may no longer start; %s", unit, r.dependencyHint())
+	}
 	if start := r.nodeCommand(r.Owner.Start); start.line != "" {
 		add("the way back: `%s`%s", start.line, r.describeUser(start))
 	}
@@ -93,12 +99,12 @@ func (p *Plan) describeKeys() string {
 	switch {
 	case p.evidence.schedules == nil:
 		return "not checked: the keys, because the schedule is unknown"
+	case len(entries(p.evidence.schedules, p.Producers)) > 0:
+		return "checked: this member will have the keys that the schedule requires"
 	case len(p.registered) > 0:
 		return "checked: this member will have the keys that are registered on the chain"
-	case len(entries(p.evidence.schedules, p.Producers)) == 0:
-		return "not checked: the keys, because the schedule has no account to compare them with"
 	}
-	return "checked: this member will have the keys that the schedule requires"
+	return "not checked: the keys, because the schedule has no account to compare them with"
 }
 
 func (p *Plan) describeStop() string {

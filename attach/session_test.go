@@ -328,6 +328,8 @@ func (s *session) Alive(process running.Process) (alive bool, err error) {
 // modelHost adds the methods of a host whose names the world uses too.
 type modelHost struct{ *session }
 
+func (modelHost) Tasks() ([]running.Task, error) { return nil, nil }
+
 func (h modelHost) terminate(pid int) error {
 	h.locked(func() { h.world.terminate(h.find(func(p *fakeProcess) bool { return p.pid == pid }), 0) })
 	return nil

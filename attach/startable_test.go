@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"roundtable/node/running"
 )
 
 // wantRefusal checks that err is a Problem with a hint that mentions want, or is nil if want is empty.
@@ -201,9 +203,9 @@ func TestAContainerThatKeepsFailingIsStartedAtOnce(t *testing.T) {
 	c.State.Status = "restarting"
 	c.HostConfig.RestartPolicy.Name = "unless-stopped"
 	engine := fakeEngine{containers: map[string]container{"id": c}}
-	s := &System{Run: engine.run}
+	s := &System{Proc: running.Proc(t.TempDir()), Run: engine.run}
 	must(t, s.start(t.Context(), &Record{Owner: Owner{Engine: "docker", Container: "id", Restart: "always"}}, false))
-	if want := []string{"stop --time 600 id", "start id", "update --restart=unless-stopped id"}; !slices.Equal(engine.changes, want) {
+	if want := []string{"stop -t 0 id", "start id", "update --restart=unless-stopped id"}; !slices.Equal(engine.changes, want) {
 		t.Errorf("got %q, want %q", engine.changes, want)
 	}
 }

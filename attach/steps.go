@@ -47,7 +47,7 @@ func (m *move) list() [stepCount]step {
 			undo:   m.leave,
 		},
 		oldNodeStep: {
-			checks: []check{m.checkOldConfig, m.checkOldNodeStarts},
+			checks: []check{m.checkOldConfig, m.checkOldNodeStarts, m.checkStopEffect},
 			act:    m.stopOld,
 			undo:   m.startOld,
 		},

@@ -25,6 +25,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	if len(old) > 0 {
 		r.OldSeen, r.Ending = m.Now(), old[0].Process()
 	}
+	m.recordRestartPolicy(ctx)
 	if len(old) == 0 && m.plan != nil && !m.switchBegun {
 		err = errOldNodeStopped
 	} else {
@@ -73,6 +74,15 @@ func (m *move) stopOld(ctx context.Context) error {
 	return nil
 }
 
+// recordRestartPolicy notes the policy that the stop will replace. The operator may have changed it since the plan.
+func (m *move) recordRestartPolicy(ctx context.Context) {
+	if m.r.Owner.Container == "" {
+		return
+	}
+	current, _ := m.System.currentOwner(ctx, m.r) // the stop asks again, and reports an error
+	m.r.Owner.Restart = current.Restart
+}
+
 // oldNodeStop monitors the old node while it is being stopped.
 type oldNodeStop struct {
 	*move
@@ -81,6 +91,7 @@ type oldNodeStop struct {
 	initial    []running.Process // the node's processes when the stop began
 	orphanedAt time.Time         // when only their orphaned children were left
 	signaled   bool              // the orphans were sent SIGTERM
+	bypassed   bool              // the node was sent SIGTERM, because its unit did not pass that on
 	head       uint32
 
 	api         Endpoint  // closes when the node's main loop exits; zero if not watched
@@ -110,6 +121,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if len(old) == 0 {
 		return "", nil
 	}
+	e.bypassUnit(ctx, old)
 	isOverdue := e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())
 	if isOverdue {
 		isServing := e.probeOldNode(ctx, &e.head)
@@ -129,6 +141,22 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	return processList(old) + " is still using the data", nil
 }
 
+// bypassUnit sends SIGTERM to a node that is still serving while its unit stops. Depending on KillMode and ExecStop, the
+// signal may have reached only a wrapper script, and the stop cannot be taken back.
+func (e *oldNodeStop) bypassUnit(ctx context.Context, old []oldNode) {
+	const delay = appearTimeout / 2
+	if e.bypassed || e.since(e.began) < delay {
+		return
+	}
+	target, _ := e.r.startTarget()
+	wasRefused := e.stop.finished() && e.stop.err != nil
+	if target.Owner.Unit == "" || wasRefused || !e.probeOldNode(ctx, &e.head) {
+		return
+	}
+	e.bypassed = true
+	e.terminateOlder(old, e.began, "has not been stopped by its unit")
+}
+
 // terminateOrphans sends SIGTERM to child processes that outlived the old node, because stop scripts miss them.
 func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
 	e.orphanedAt = cmp.Or(e.orphanedAt, e.Now())
@@ -136,15 +164,17 @@ func (e *oldNodeStop) terminateOrphans(orphans []oldNode) {
 		return
 	}
 	e.signaled = true
-	e.terminateOlder(orphans, e.began)
+	e.terminateOlder(orphans, e.began, outlivedNode)
 }
 
+const outlivedNode = "has outlived the old node"
+
 // terminateOlder sends SIGTERM to the nodeos processes that started before the given time, and returns their count.
-func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
+func (m *move) terminateOlder(nodes []oldNode, before time.Time, why string) (count int) {
 	for _, n := range nodes {
 		if n.PID > 0 && len(n.Args) > 0 && !n.Started.After(before) {
 			count++
-			m.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
+			m.Say("pid %d %s: sending it SIGTERM", n.PID, why)
 			if err := m.host.terminate(n.PID); err != nil {
 				m.Say("sending the signal failed: %v", err)
 			}
@@ -160,7 +190,7 @@ func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	if err != nil || len(old) == 0 || m.r.Ending.PID <= 0 {
 		return old, err
 	}
-	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil || m.terminateOlder(old, m.r.OldSeen) == 0 {
+	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil || m.terminateOlder(old, m.r.OldSeen, outlivedNode) == 0 {
 		return old, err
 	}
 	// The error is ignored, because the caller sees which processes remain.

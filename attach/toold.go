@@ -61,6 +61,11 @@ func (m *move) startOld(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Owner.Container != "" && m.start != nil { // the start ends with restoring the restart policy
+		if err := m.start.wait(startTimeout); err != nil {
+			m.Say("%s might not restart automatically: %v", r.Owner, err)
+		}
+	}
 	m.oldWorking = true
 	r.Launched = time.Time{} // a node that starts from now on is not the work of the start command
 	return nil
