@@ -2,6 +2,7 @@ package attach
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -94,8 +95,11 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 	} else {
 		e.maybeSavanna = !noAPI(err)
 	}
+	p.registered, err = registrations(ctx, c, p.Producers)
+	if err != nil {
+		addPlanLine(&p.trialResults, "not checked: the registered keys: %v", err)
+	}
 	if len(entries(e.schedules, e.accounts)) == 0 {
-		p.registered, _ = registrations(ctx, c, e.accounts) // on error, e.registered stays unknown
 		return round, nil
 	}
 	block, signed := lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window))
@@ -124,16 +128,17 @@ func lastBlock(
 	return node.BlockInfo{}, no
 }
 
-// registrations returns the accounts' rows in the system contract's producers table, or nil if any is missing.
-func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer, err error) {
+// registrations returns the rows that the system contract's producers table has for the accounts. With an error, it
+// returns those that it could read.
+func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer, failure error) {
 	for _, account := range accounts {
 		registered, found, err := c.Registration(ctx, account)
-		if err != nil || !found {
-			return nil, err
+		failure = cmp.Or(failure, err)
+		if found && !slices.Contains(registered.Keys, "") { // a contract's table may omit the keys
+			all = append(all, registered)
 		}
-		all = append(all, registered)
 	}
-	return all, nil
+	return all, failure
 }
 
 // log returns the tail of the old node's log file or journal. It is empty if the node logs elsewhere.

@@ -199,9 +199,14 @@ func (p *Plan) recheckKeys(ctx context.Context, now *survey) error {
 	return CheckKeys(p.keys, slices.Concat(p.Producers, now.state.Ours), now.schedules, p.registered)
 }
 
-// matchRegistrations records whether the old node has the registered key of each of its accounts.
+// matchRegistrations records whether the old node has the registered key of each of its accounts, if all are registered.
 func (e *evidence) matchRegistrations(registered []node.Producer) {
-	if len(registered) > 0 {
-		e.registered = answerOf(!slices.ContainsFunc(registered, func(r node.Producer) bool { return !hasKey(r, e.keys) }))
+	own := slices.DeleteFunc(slices.Clone(registered), func(r node.Producer) bool { return !slices.Contains(e.accounts, r.Name) })
+	isUnregistered := func(account string) bool {
+		return !slices.ContainsFunc(own, func(r node.Producer) bool { return r.Name == account })
 	}
+	if len(own) == 0 || slices.ContainsFunc(e.accounts, isUnregistered) {
+		return
+	}
+	e.registered = answerOf(!slices.ContainsFunc(own, func(r node.Producer) bool { return !hasKey(r, e.keys) }))
 }

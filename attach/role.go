@@ -43,7 +43,7 @@ type evidence struct {
 	signed             answer          // one of its accounts produced a block in the last round
 	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
 	logShowsProduction bool            // its log shows it producing in the last round, for any account
-	registered         answer          // each account is registered with its keys; set only if none is scheduled
+	registered         answer          // each account is registered with its keys
 	unknownReason      string          // why the schedules or the pause flag are unknown
 }
 

@@ -190,6 +190,17 @@ func TestKeysAreCheckedAgainstEverySchedule(t *testing.T) {
 	m.planHas("checked: this member will have the keys")
 }
 
+func TestEachAccountsRegisteredKeyIsChecked(t *testing.T) {
+	for _, scheduled := range []bool{true, false} {
+		m := newMachine(t, producerINI+"producer-name = unknown\n")
+		m.chain.registered = m.key(1)
+		if !scheduled {
+			m.chain.active = ""
+		}
+		m.refuses("mybp is registered to sign with K2")
+	}
+}
+
 func TestKeosdKeysAreChecked(t *testing.T) {
 	config := strings.Replace(producerINI, "KEY:SECRET", "KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest", 1)
 	m := newMachine(t, config)
