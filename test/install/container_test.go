@@ -21,10 +21,13 @@ import (
 	"roundtable/test/binaries"
 	"roundtable/test/loopback"
 	"roundtable/test/poll"
+	"roundtable/test/tools"
 )
 
-// imageConfig is a config.ini as images have it: every port listens on all interfaces. The key is nodeos' public
-// development key.
+// imageKey is nodeos' public development key.
+const imageKey = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
+
+// imageConfig is a config.ini as images have it: every port listens on all interfaces.
 const imageConfig = `http-server-address = 0.0.0.0:8888
 p2p-listen-endpoint = 0.0.0.0:9876
 state-history-endpoint = 0.0.0.0:8080
@@ -33,7 +36,7 @@ chain-state-db-size-mb = 256
 resource-monitor-not-shutdown-on-threshold-exceeded = true
 enable-stale-production = true
 producer-name = eosio
-signature-provider = EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3
+signature-provider = EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV=KEY:` + imageKey + `
 plugin = eosio::chain_api_plugin
 plugin = eosio::producer_api_plugin
 plugin = eosio::state_history_plugin
@@ -44,7 +47,8 @@ type dockerNode struct {
 	t             *testing.T
 	name          string // of the container, its image, its volume and its network
 	dir, programs string
-	api, history  string // where they are published; the p2p port is not
+	api, history  string   // where they are published; the p2p port is not
+	env           []string // added for roundtable
 }
 
 // TestAContainerIsAttachedRecreatedAndDetached uses a real engine, with the data in a volume.
@@ -108,6 +112,7 @@ func TestAContainerIsAttachedRecreatedAndDetached(t *testing.T) {
 func newDockerNode(t *testing.T) *dockerNode {
 	t.Helper()
 	programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
+	shell := tools.Find(t, "busybox", "busybox-static")
 	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
@@ -125,9 +130,10 @@ func newDockerNode(t *testing.T) *dockerNode {
 	t.Cleanup(func() { _ = os.RemoveAll(n.dir) })
 
 	// The image has nodeos at a path that the host lacks.
-	const dockerfile = "FROM scratch\nCOPY nodeos /opt/image/bin/nodeos\nENTRYPOINT [\"/opt/image/bin/nodeos\"]\n"
+	const dockerfile = "FROM scratch\nCOPY nodeos /opt/image/bin/nodeos\nCOPY busybox /\nENTRYPOINT [\"/opt/image/bin/nodeos\"]\n"
 	bin := filepath.Join(n.dir, "bin")
 	must(t, "install", "-D", filepath.Join(programs, "simnodeos"), filepath.Join(bin, "nodeos"))
+	must(t, "install", shell, bin)
 	if err := errors.Join(
 		os.WriteFile(filepath.Join(bin, "Dockerfile"), []byte(dockerfile), 0o600),
 		os.Mkdir(filepath.Join(n.dir, "config"), 0o755),
@@ -162,10 +168,17 @@ func (n *dockerNode) removeLater(kind string) {
 // create creates the container as Compose does, each time with a new ID.
 func (n *dockerNode) create() {
 	n.t.Helper()
-	must(n.t, "docker", "create", "--name", n.name, "--network", n.name, "--restart", "always",
-		"--publish", n.api+":8888", "--publish", n.history+":8080",
-		"--volume", n.name+":/data", "--volume", filepath.Join(n.dir, "config")+":/config",
-		n.name, "--config-dir", "/config", "--data-dir", "/data")
+	n.createWith(nil, "--config-dir", "/config", "--data-dir", "/data")
+}
+
+func (n *dockerNode) createWith(options []string, args ...string) {
+	n.t.Helper()
+	create := []string{
+		"create", "--name", n.name, "--network", n.name, "--restart", "always",
+		"--publish", n.api + ":8888", "--publish", n.history + ":8080",
+		"--volume", n.name + ":/data", "--volume", filepath.Join(n.dir, "config") + ":/config",
+	}
+	must(n.t, "docker", slices.Concat(create, options, []string{n.name}, args)...)
 }
 
 func (n *dockerNode) inspect(format string) string {
@@ -183,16 +196,35 @@ func (n *dockerNode) log() string {
 // attach returns the command's output.
 func (n *dockerNode) attach() string {
 	n.t.Helper()
-	n.t.Cleanup(n.stopManager)
-	host, _, _ := net.SplitHostPort(n.api)
-	out, err := n.roundtable("attach", "--yes", "--pid", n.inspect("{{.State.Pid}}"), "--home", n.home(), "--cluster", "demo",
-		"--manager-start", fmt.Sprintf("%s/roundtable run --home %s >> %[2]s.log 2>&1 & echo $! > %[2]s.pid", n.programs, n.home()),
-		"--manager-stop", fmt.Sprintf("kill $(cat %s.pid) && rm %[1]s.pid", n.home()),
-		"--advertise", host, "--api", loopback.Address(n.t), "--raft", loopback.Address(n.t), "--gossip", loopback.Address(n.t))
+	out, err := n.tryAttach()
 	if err != nil {
 		n.t.Fatalf("attach: %v\n%s", err, out)
 	}
-	return strings.Join(strings.Fields(out), " ")
+	return out
+}
+
+func (n *dockerNode) tryAttach() (string, error) {
+	n.t.Helper()
+	n.t.Cleanup(n.stopManager)
+	nodeos := n.nodeosPID()
+	host, _, _ := net.SplitHostPort(n.api)
+	out, err := n.roundtable("attach", "--yes", "--pid", nodeos, "--home", n.home(), "--cluster", "demo",
+		"--manager-start", fmt.Sprintf("%s/roundtable run --home %s >> %[2]s.log 2>&1 & echo $! > %[2]s.pid", n.programs, n.home()),
+		"--manager-stop", fmt.Sprintf("kill $(cat %s.pid) && rm %[1]s.pid", n.home()),
+		"--advertise", host, "--api", loopback.Address(n.t), "--raft", loopback.Address(n.t), "--gossip", loopback.Address(n.t))
+	return strings.Join(strings.Fields(out), " "), err
+}
+
+// nodeosPID returns the pid that the container's nodeos has on the host.
+func (n *dockerNode) nodeosPID() string {
+	n.t.Helper()
+	for line := range strings.Lines(must(n.t, "docker", "top", n.name, "-o", "pid,comm")) {
+		if pid, isNodeos := strings.CutSuffix(strings.TrimSpace(line), "nodeos"); isNodeos {
+			return strings.TrimSpace(pid)
+		}
+	}
+	n.t.Fatal("the container has no nodeos")
+	return ""
 }
 
 // stopManager stops a manager that a failed test has left running.
@@ -215,6 +247,7 @@ func (n *dockerNode) roundtable(args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, filepath.Join(n.programs, "roundtable"), args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROUNDTABLE_") })
 	cmd.Env = append(cmd.Env, "PATH="+filepath.Join(n.dir, "bin")+":"+os.Getenv("PATH"))
+	cmd.Env = append(cmd.Env, n.env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
