@@ -49,6 +49,8 @@ type Response struct {
 	Status   int    // defaults to 200
 	Location string // the Location header, if any
 	Body     any    // a string is sent as a line of text, anything else as JSON; omitted for status 204
+
+	Omitted wire.Omitted // what a list in Body leaves out
 }
 
 // checkExtensions refuses extensions that are incomplete, or whose names or routes conflict.

@@ -6,47 +6,55 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 // getHistory lists events, newest first. With ?incidents=true it lists one event per incident instead.
 func (s *Server) getHistory(r *Request) (Response, error) {
 	history := s.state().History
-	query := r.URL.Query()
-	incidents := query.Get("incidents")
+	incidents := r.URL.Query().Get("incidents")
 	if incidents != "" && incidents != "true" && incidents != "false" {
 		return Response{}, badInput("?incidents=true", "incidents must be true or false, not %.32q", incidents)
 	}
-	limit, err := listLimit(r, len(history))
-	if err != nil {
-		return Response{}, err
-	}
 	if incidents == "true" {
-		list := status.Incidents(history, s.cfg.Now().UnixMilli())
-		return Response{Body: list[:min(limit, len(list))]}, nil
+		return limited(r, status.Incidents(history, s.cfg.Now().UnixMilli()))
 	}
 	list := []wire.Event{}
-	for _, e := range slices.Backward(history[len(history)-limit:]) {
+	for _, e := range slices.Backward(history) {
 		list = append(list, status.Event(e))
 	}
-	return Response{Body: list}, nil
+	return limited(r, list)
 }
 
 // getTimeline lists the incidents and the planned changes, newest first.
 func (s *Server) getTimeline(r *Request) (Response, error) {
-	list := status.Timeline(s.state(), s.cfg.Now().UnixMilli())
-	limit, err := listLimit(r, len(list))
-	return Response{Body: list[:limit]}, err
+	return limited(r, status.Timeline(s.state(), s.cfg.Now().UnixMilli()))
 }
 
-// listLimit returns the value of ?limit=, capped at length.
-func listLimit(r *Request, length int) (int, error) {
+// limited responds with as many entries of a list as ?limit= allows.
+func limited[T any](r *Request, list []T) (Response, error) {
 	text := r.URL.Query().Get("limit")
 	if text == "" {
-		return length, nil
+		return Response{Body: list}, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return 0, badInput("such as ?limit=20", "limit must be a positive number, not %.32q", text)
+		return Response{}, badInput("such as ?limit=20", "limit must be a positive number, not %.32q", text)
 	}
-	return min(length, n), nil
+	return firstOf(list, n), nil
+}
+
+// firstOf responds with the first n entries of a list, and with the number of the others.
+func firstOf[T any](list []T, n int) Response {
+	n = min(n, len(list))
+	return Response{Body: list[:n], Omitted: wire.Omitted{More: len(list) - n}}
+}
+
+// aging wraps the handler of a list whose oldest entries the state discards, so that the response says so.
+func (s *Server) aging(h Handler, completeSince func(*fsm.State) int64) Handler {
+	return func(r *Request) (Response, error) {
+		resp, err := h(r)
+		resp.Omitted.Before = wire.FormatMillis(completeSince(s.state()))
+		return resp, err
+	}
 }

@@ -121,11 +121,17 @@ func (s *Server) postTakeover(r *Request) (Response, error) {
 	return Response{Body: wire.TakenOver{Index: index, Lease: s.source.quickSnapshot().Lease()}}, err
 }
 
+// maxReason is the size of a reason, in bytes, that an event has room for beside its own words.
+const maxReason = 300
+
 // postYield hands production to a node outside the cluster, and responds once no member can sign.
 func (s *Server) postYield(r *Request) (Response, error) {
 	var body wire.YieldRequest
 	if err := r.Decode(&body); err != nil {
 		return Response{}, err
+	}
+	if len(body.Reason) > maxReason {
+		return Response{}, badInput("shorten it", `"reason" has %d bytes; the limit is %d`, len(body.Reason), maxReason)
 	}
 	_, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		return s.cfg.Control.Yield(ctx, body.Reason, key)

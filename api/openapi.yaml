@@ -16,8 +16,11 @@ info:
     longer are operations: they return 202 with an ID and a `Location` header, unless you wait for the result with
     `?wait=30s`. `PATCH` leaves omitted fields unchanged. If you repeat a change with the same `Idempotency-Key` and
     content, nothing is done again and you get the first result. This works on any member, except that
-    `/cluster/leader/transfer` must be repeated on the same member. The cluster remembers the last 256 keys. A change without
-    required fields takes `{}` or no body.
+    `/cluster/leader/transfer` must be repeated on the same member. The response shows the changed thing as it is now, or is 404 if
+    that is gone. The cluster remembers the last 256 keys. A change without required fields takes `{}` or no body.
+
+    **Lists** that are incomplete have a header: `Roundtable-Omitted-More` is the number of entries that `limit` or `last` cut off, and
+    `Roundtable-Omitted-Before` the time before which entries are no longer kept. The page docs/reference/limits.md says how much is kept.
 
     **Errors** are `{"error":{"code","message","hint"}}`:
 
@@ -1258,7 +1261,7 @@ paths:
       x-role: read
       summary: Stream server-sent events
       description: |
-        Sends the current lease, alerts and running operations, then these events:
+        Sends the `id` to resume from, the current lease, alerts and running operations, then these events:
 
         - `history`: an Event; `id: INDEX.N` means the Nth event of raft log entry INDEX.
         - `operation`: an Operation that advanced or ended; progress within a step at most 4 times a second.
@@ -2339,6 +2342,12 @@ components:
         next: {type: integer, format: int64, description: "The parameter `after` for the next page"}
         newest: {type: integer, format: int64, description: "More pages follow until `next` reaches this value"}
         gap: {type: boolean, description: "Lines after `after` were already discarded"}
+        omitted:
+          type: object
+          description: "Older lines than these; only in a page without `after`"
+          properties:
+            more: {type: integer, description: "Matching lines that `last` cut off"}
+            before: {type: string, description: "Lines before this time are no longer kept"}
     LogLine:
       type: object
       required: [id, at, level, source, message, fields]

@@ -5,6 +5,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 // anyQuery in Route.Query accepts every parameter, because load balancers and browsers add their own.
@@ -13,11 +14,13 @@ const anyQuery = "*"
 // builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml
 // and testdata/access.txt.
 func (s *Server) builtInRoutes() []Route {
+	round := s.cached(func(v *status.Snapshot) any { return v.RoundDetails() })
+	lease := s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })
 	return append([]Route{
 		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
-		get("/cluster/round", wire.Read, s.cached(func(v *status.Snapshot) any { return v.RoundDetails() })),
-		get("/cluster/history", wire.Read, s.getHistory, "limit", "incidents"),
-		get("/cluster/timeline", wire.Read, s.getTimeline, "limit"),
+		get("/cluster/round", wire.Read, s.aging(round, (*fsm.State).HoursCompleteSince)),
+		get("/cluster/history", wire.Read, s.aging(s.getHistory, (*fsm.State).HistoryCompleteSince), "limit", "incidents"),
+		get("/cluster/timeline", wire.Read, s.aging(s.getTimeline, (*fsm.State).HistoryCompleteSince), "limit"),
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
 		get("/cluster/config", wire.Read, s.getConfig),
 		patch("/cluster/config", wire.Admin, s.patchConfig, ConfirmParameter),
@@ -25,12 +28,12 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/version", wire.Read, s.getClusterVersion),
 		postWithoutBody("/cluster/version/finalize", wire.Admin, s.postFinalize),
 
-		get("/cluster/lease", wire.Read, s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })),
+		get("/cluster/lease", wire.Read, s.aging(lease, (*fsm.State).LeasesCompleteSince)),
 		post("/cluster/handoff", wire.Operate, s.postHandoff, "wait"),
 		post("/cluster/takeover", wire.Operate, s.postTakeover),
 		post("/cluster/yield", wire.Operate, s.postYield),
 
-		get("/cluster/operations", wire.Read, s.getOperations),
+		get("/cluster/operations", wire.Read, s.aging(s.getOperations, (*fsm.State).OperationsCompleteSince)),
 		get("/cluster/operations/:id", wire.Read, s.getOperation),
 		del("/cluster/operations/:id", wire.Operate, s.cancelOperation),
 		post("/cluster/restart", wire.Operate, s.postRestart, "wait"),

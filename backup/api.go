@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"roundtable/internal/lib/shortlist"
 )
 
 // Errors of operations on a repository. They are wrapped, so use errors.Is.
@@ -79,10 +81,11 @@ func Damages(err error) (all []*Damage) {
 
 func abbreviate(names []string) string {
 	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
+	text := shortlist.Join(names, shown)
+	if len(names) >= maxDamage { // the rest was not counted
+		text += " at least"
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	return text
 }
 
 // Options configure access to a repository. The zero value reads and writes an existing, unencrypted one.

@@ -21,6 +21,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/feature/omitted"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/duration"
 )
@@ -59,12 +60,16 @@ func IdempotencyKey(key string) Option { return func(r *request) { r.key = key }
 // the typed result lacks.
 func RawBody(body *[]byte) Option { return func(r *request) { r.rawBody = body } }
 
+// Omitted stores in *o what the list in a successful response leaves out.
+func Omitted(o *wire.Omitted) Option { return func(r *request) { r.omitted = o } }
+
 // request is the state of one call, across all its attempts.
 type request struct {
 	method, path string
 	body         []byte
 	key          string
 	rawBody      *[]byte
+	omitted      *wire.Omitted
 	timeout      time.Duration
 	hedge        time.Duration
 	uncertain    bool // a failed or abandoned attempt may have applied the change
@@ -154,6 +159,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...
 		r.uncertain = r.isChange() // only matters if the body cannot be decoded
 		if r.rawBody != nil {
 			*r.rawBody = resp.Body
+		}
+		if r.omitted != nil {
+			*r.omitted = resp.Omitted
 		}
 	}
 	resp.uncertain = r.uncertain
@@ -309,5 +317,6 @@ func (e *endpoint) readResponse(resp *http.Response) (*Response, error) {
 	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // no retry if absent or a date
 	return &Response{
 		Status: resp.StatusCode, Body: body, Server: e.Server, retryAfter: time.Duration(seconds) * time.Second,
+		Omitted: omitted.Read(resp.Header),
 	}, nil
 }

@@ -15,6 +15,8 @@ type Response struct {
 	Body   []byte
 	Server Server // the server that sent it
 
+	Omitted wire.Omitted // what a list in Body leaves out
+
 	retryAfter time.Duration
 	uncertain  bool // an error from this response must match ErrUnknownOutcome
 }

@@ -12,6 +12,8 @@ type LogPage struct {
 	Next   int64     `json:"next"`   // pass as "after" to get the next page
 	Newest int64     `json:"newest"` // more pages follow until Next reaches this value
 	Gap    bool      `json:"gap"`    // some lines that follow "after" have already been discarded
+
+	Omitted Omitted `json:"omitted,omitzero"` // older lines than these; only in a page without "after"
 }
 
 // LogLine is one message of a manager or its nodeos.

@@ -75,7 +75,8 @@ func TestTables(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, errs := command(append(strings.Fields(args), "--server", f.URL)...)
-			if code != exit.OK || errs != "" {
+			isCut := name == "history-kind" || name == "round-hours"
+			if code != exit.OK || (errs != "") != isCut {
 				t.Fatalf("exit %d: %s", code, errs)
 			}
 			golden(t, name, out)

@@ -24,6 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/feature/omitted"
 	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
@@ -222,6 +223,7 @@ func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
+	omitted.Write(w.Header(), resp.Omitted)
 	w.WriteHeader(resp.Status)
 	_, _ = w.Write(resp.Body)
 }

@@ -65,13 +65,40 @@ func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
 	return w, nil
 }
 
-// fetchHistory returns all events or incidents, newest first, both decoded and as received.
-func fetchHistory(ctx context.Context, fetch request[[]wire.Event]) (list []wire.Event, raw []json.RawMessage, err error) {
-	var body []byte
-	if list, err = fetch(ctx, client.RawBody(&body)); err == nil {
-		err = json.Unmarshal(body, &raw)
+// parseSinceTime parses --since for a list without event ids. It returns the zero time for "".
+func parseSinceTime(text string, now time.Time) (time.Time, error) {
+	filter, err := parseFilter(text, "", now)
+	if err != nil || filter.after != (wire.Cursor{}) {
+		return time.Time{}, exit.Usagef("for example: 1h or 2026-11-21T12:00:00Z", "--since %q is neither a duration nor a time", text)
 	}
-	return list, raw, err
+	return filter.from, nil
+}
+
+// pastEvents is all that the cluster has of its events or incidents, newest first.
+type pastEvents struct {
+	events  []wire.Event
+	raw     []json.RawMessage // the same, as received
+	omitted wire.Omitted
+}
+
+func fetchHistory(ctx context.Context, fetch request[[]wire.Event]) (past pastEvents, err error) {
+	var body []byte
+	if past.events, err = fetch(ctx, client.RawBody(&body), client.Omitted(&past.omitted)); err == nil {
+		err = json.Unmarshal(body, &past.raw)
+	}
+	return past, err
+}
+
+// discardedFor returns the time before which events that the filter asks for are no longer kept, or "".
+func (p pastEvents) discardedFor(f eventFilter) string {
+	startsLater := wire.FormatTime(f.from) > p.omitted.Before
+	followsKeptEvent := slices.ContainsFunc(p.events, func(e wire.Event) bool {
+		return e.Index <= f.after.Index && e.At > p.omitted.Before
+	})
+	if startsLater || followsKeptEvent {
+		return ""
+	}
+	return p.omitted.Before
 }
 
 func historyCommand() *cobra.Command {
@@ -92,25 +119,37 @@ a failover or lost quorum, one per line.`,
 		if err != nil {
 			return err
 		}
+		if from != "" && !cmd.Flags().Changed("lines") && !cmd.Flags().Changed("limit") {
+			limit = math.MaxInt
+		}
 		fetch := cl.History
+		words := eventList
 		if incidents {
 			fetch = cl.Incidents
+			words = incidentList
 		}
-		all, raw, err := fetchHistory(cmd.Context(), bind(fetch, 0))
+		past, err := fetchHistory(cmd.Context(), bind(fetch, 0))
 		if err != nil {
 			return err
 		}
 		list := []wire.Event{}
 		lines := []json.RawMessage{}
-		for i, e := range all {
-			if len(list) < limit && filter.matches(wire.Cursor{Index: e.Index, Line: math.MaxInt32}, e) {
+		omitted := wire.Omitted{Before: past.discardedFor(filter)}
+		for i, e := range past.events {
+			switch {
+			case !filter.matches(wire.Cursor{Index: e.Index, Line: math.MaxInt32}, e):
+			case len(list) == limit:
+				omitted.More++
+			default:
 				list = append(list, e)
-				lines = append(lines, raw[i])
+				lines = append(lines, past.raw[i])
 			}
 		}
-		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
+		err = con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
+		words.note(con.err, omitted)
+		return err
 	})
-	cmd.Flags().IntVarP(&limit, "lines", "n", limit, "show at most `N` lines")
+	cmd.Flags().IntVarP(&limit, "lines", "n", limit, "show at most `N` lines; --since alone shows all since then")
 	addFlagAlias(cmd, "lines", "limit")
 	addFilterFlags(cmd, &from, &kind)
 	cmd.Flags().BoolVar(&incidents, "incidents", false, "show only unplanned events, one line per incident")
@@ -152,18 +191,19 @@ without losing or repeating a line. With --output json, each line is one object.
 }
 
 func showPastEvents(ctx context.Context, con *console, cl *client.Client, filter eventFilter) error {
-	all, raw, err := fetchHistory(ctx, bind(cl.History, 0))
+	past, err := fetchHistory(ctx, bind(cl.History, 0))
 	if err != nil {
 		return err
 	}
+	eventList.note(con.err, wire.Omitted{Before: past.discardedFor(filter)})
 	var id wire.Cursor
-	for i, e := range slices.Backward(all) {
+	for i, e := range slices.Backward(past.events) {
 		if e.Index != id.Index {
 			id = wire.Cursor{Index: e.Index}
 		}
 		id.Line++
 		if filter.matches(id, e) {
-			if err := showEvent(con, id, e, raw[i]); err != nil {
+			if err := showEvent(con, id, e, past.raw[i]); err != nil {
 				return err
 			}
 		}

@@ -27,7 +27,7 @@ exceeds 4. Without a fit standby, or in maintenance, it equals that setting. Eac
 reserve adds one slot to the cost of a failure within our window.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		return get(cmd.Context(), con, cl.Lease, view.Lease)
+		return getList(cmd.Context(), con, leaseList, cl.Lease, view.Lease)
 	})
 }
 
@@ -49,32 +49,59 @@ the member that answers shows its "own count", or the time at which counting sto
 		if (hours && days) || (from != "" && !showsTotals) {
 			return exit.Usagef("example: roundtable round --hours --since 3d", "--since needs just one of --hours and --days")
 		}
-		w, err := parseFilter(from, "", con.now())
+		since, err := parseSinceTime(from, con.now())
 		if err != nil {
 			return err
 		}
-		if w.from.IsZero() && hours {
-			w.from = con.now().Add(-24 * time.Hour)
+		var raw []byte
+		var discarded wire.Omitted
+		r, err := cl.Round(cmd.Context(), client.RawBody(&raw), client.Omitted(&discarded))
+		if err != nil {
+			return err
 		}
-		return get(cmd.Context(), con, cl.Round, func(p *term.Printer, r wire.Round) {
+		err = con.show(raw, func(p *term.Printer) {
 			switch {
+			case hours && from == "":
+				older := view.Totals(p, "hour", hourLayout, con.now().Add(-24*time.Hour), r.Hours)
+				hourList.note(con.err, wire.Omitted{More: older})
 			case hours:
-				view.Totals(p, "hour", "2006-01-02 15:00Z", w.from, r.Hours)
+				view.Totals(p, "hour", hourLayout, since, r.Hours)
 			case days:
-				view.Totals(p, "day", "2006-01-02", w.from, r.Hours)
+				view.Totals(p, "day", time.DateOnly, since, r.Hours)
 			default:
-				view.Round(p, r)
+				windowList.note(con.err, wire.Omitted{More: view.Round(p, r)})
 				return
 			}
 			for _, u := range r.Uncounted {
 				p.Line("%s", term.Yellow.Paint(view.UncountedText(u)))
 			}
 		})
+		if days || from != "" {
+			noteMissingTotals(con, r, discarded, since)
+		}
+		return err
 	})
 	cmd.Flags().BoolVar(&hours, "hours", false, "show slots per hour for the last 24 hours")
 	cmd.Flags().BoolVar(&days, "days", false, "show slots per day (UTC) for the last 30 days")
 	cmd.Flags().StringVar(&from, "since", "", "with --hours or --days: start time, such as 3d or 2026-11-21T12:00:00Z")
 	return cmd
+}
+
+const hourLayout = "2006-01-02 15:00Z"
+
+// noteMissingTotals says so if the hourly totals do not reach back to since. The zero time asks for all that exist.
+func noteMissingTotals(con *console, r wire.Round, discarded wire.Omitted, since time.Time) {
+	first := wire.FormatTime(con.now())
+	if len(r.Hours) > 0 {
+		first = r.Hours[len(r.Hours)-1].At
+	}
+	switch {
+	case wire.FormatTime(since) >= first:
+	case discarded.Before != "":
+		hourList.note(con.err, discarded)
+	case !since.IsZero():
+		con.err.Line("no slots were counted before %s; %s", view.DateTime(first), hourList.elsewhere)
+	}
 }
 
 func raftCommand() *cobra.Command {

@@ -47,7 +47,7 @@ func jobShowCommand() *cobra.Command {
 		Use: "show NAME", Short: "Show a job's settings, progress and last results", Args: cobra.ExactArgs(1),
 		Example: "roundtable job show claim", ValidArgsFunction: firstArg(completeJobs),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		return get(cmd.Context(), con, bind(cl.Job, args[0]), view.Job)
+		return getList(cmd.Context(), con, runList, bind(cl.Job, args[0]), inFull(view.Job))
 	})
 }
 

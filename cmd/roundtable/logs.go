@@ -50,10 +50,10 @@ Unless you pass --source nodeos, the line that nodeos logs for each block does n
 		Example:           "roundtable logs m2\nroundtable logs m2 --follow --source nodeos\nroundtable logs m2 --since 1h --level warn",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		from, err := parseFilter(since, "", con.now())
+		from, err := parseSinceTime(since, con.now())
 		switch {
-		case err != nil || from.after != wire.Cursor{}:
-			return exit.Usagef("for example: 1h or 2026-11-21T12:00:00Z", "--since %q is neither a duration nor a time", since)
+		case err != nil:
+			return err
 		case filter.Last < 1:
 			return exit.Usagef("", "--lines must be 1 or more, not %d", filter.Last)
 		case !slices.Contains([]string{"", "debug", "info", "warn", "error"}, filter.Level):
@@ -63,7 +63,7 @@ Unless you pass --source nodeos, the line that nodeos logs for each block does n
 		case since != "" && !cmd.Flags().Changed("lines"):
 			filter.Last = 0
 		}
-		filter.Since = from.from
+		filter.Since = from
 		ctx, stop := interruptible(cmd)
 		defer stop()
 		cfg, _ := localConfig(cl) // "roundtable support" reports config errors
@@ -94,6 +94,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 			page.Lines = slices.DeleteFunc(page.Lines, blockline.Is)
 		}
 		shown += len(page.Lines)
+		logList.note(con.err, page.Omitted)
 		if page.Gap {
 			con.err.Line(gapNotice)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 
 	"roundtable/api/client"
@@ -20,7 +21,9 @@ func readTail(filter client.LogFilter, fetch fetchLogPage) (wire.LogPage, error)
 	count := filter.Last
 	filter.Last = 0
 	tail, err = joinPages(filter, fetch)
-	tail.Lines = tail.Lines[tailStart(tail.Lines, count):]
+	start := tailStart(tail.Lines, count)
+	tail.Lines = tail.Lines[start:]
+	tail.Omitted.More = start
 	return tail, err
 }
 
@@ -29,6 +32,7 @@ func joinPages(filter client.LogFilter, fetch fetchLogPage) (all wire.LogPage, e
 	err = showPages(&filter, fetch, func(page wire.LogPage) error {
 		all.Lines = append(all.Lines, page.Lines...)
 		all.Next = page.Next
+		all.Omitted = cmp.Or(all.Omitted, page.Omitted)
 		return nil
 	})
 	return all, err

@@ -21,7 +21,7 @@ func operationsCommand() *cobra.Command {
 		if len(args) == 1 {
 			return get(cmd.Context(), con, bind(cl.Operation, args[0]), view.Operation)
 		}
-		return get(cmd.Context(), con, cl.Operations, view.Operations)
+		return getList(cmd.Context(), con, operationList, cl.Operations, inFull(view.Operations))
 	}
 	withFollow := func(cmd *cobra.Command) *cobra.Command {
 		cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show progress until the operation ends")

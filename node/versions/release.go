@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/lib/shortlist"
 	"roundtable/internal/lib/urlmask"
 )
 
@@ -105,7 +106,7 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 			chosen = a
 		}
 	}
-	list := strings.Join(names[:min(len(names), 20)], ", ")
+	list := shortlist.Join(names, 20)
 	switch {
 	case len(assets) == 0:
 		return chosen, problem(ErrMissing, "check the release: its files may still be uploading", "the release has no assets")
@@ -113,7 +114,7 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 		return chosen, problem(ErrMissing, "select one with a pattern; it has: "+list, "no asset of the release matches %q", pattern)
 	case len(matches) > 1:
 		return chosen, problem(ErrSource, "select one of them with a narrower pattern",
-			"%d assets of the release match: %s", len(matches), strings.Join(matches[:min(len(matches), 20)], ", "))
+			"%d assets of the release match: %s", len(matches), shortlist.Join(matches, 20))
 	}
 	return chosen, nil
 }

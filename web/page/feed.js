@@ -1,5 +1,6 @@
 // Caches responses other than the overview. Each part of the page reads what it needs on every render, and is rendered
 // again when a new response arrives. So only visible data is fetched, and a slow response delays nothing else.
+import {formatMoment} from './clock.js'
 import {request} from './request.js'
 
 const forgetAfter = 30000 // ms since the last read
@@ -44,3 +45,6 @@ export function problemOf({data, error}) {
   if (error.status === 403) return `Your token may not read this: ${error.message}.`
   return `${data ? 'This is out of date' : 'This could not be loaded'}: ${error.message}. Retrying.`
 }
+
+// discardedOf says so if a feed's list has lost its oldest entries. noun names them, in the plural.
+export const discardedOf = ({data}, noun) => data?.omittedBefore ? `The list of ${noun} is complete only since ${formatMoment(data.omittedBefore)}.` : ''

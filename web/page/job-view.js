@@ -19,11 +19,13 @@ export function jobView(o, id) {
       {title: 'Definition', facts: definitionFacts(j, j.definition)},
       {title: 'Current run', facts: j.firing ? firingFacts(j.firing) : {}},
       {title: 'Running attempts', rows: (j.firing?.running ?? []).map(attemptRow)},
-      {title: 'Last results', rows: (j.results ?? []).map(r => resultRow(o, r))},
+      {title: 'Last results', note: discardedRuns(j.results ?? []), rows: (j.results ?? []).map(r => resultRow(o, r))},
       {title: 'Output', ...j.definition.program ? output(id) : {}}
     ]
   }
 }
+
+const discardedRuns = results => results.at(-1)?.firing > 1 ? `Runs before run ${results.at(-1).firing} are no longer kept.` : ''
 
 function whyMissing(list, id) {
   const file = list.refused?.find(f => f.file === `${id}.toml`)

@@ -2,7 +2,7 @@
 import {formatCount, joined, sentence} from './dom.js'
 import {formatDuration, formatMoment, formatWhen} from './clock.js'
 import {confirmCancel, mayAct} from './actions.js'
-import {problemOf, read} from './feed.js'
+import {discardedOf, problemOf, read} from './feed.js'
 import {linkTo} from './route.js'
 
 const outcomeOf = op => ({
@@ -97,5 +97,5 @@ export const operationRows = list => list.map(op => ({
 
 export function operationsView() {
   const feed = read('cluster/operations', 1500), rows = operationRows(feed.data ?? [])
-  return {title: 'Operations', note: problemOf(feed) || (rows.length ? '' : 'No operations yet.'), sections: [{title: '', rows}]}
+  return {title: 'Operations', note: problemOf(feed) || (rows.length ? discardedOf(feed, 'operations') : 'No operations yet.'), sections: [{title: '', rows}]}
 }

@@ -73,6 +73,7 @@ export async function request(method, path, body, headers = {}) {
     throw new RequestError(response && !response.ok ? response.status : 0)
   }
   if (!response.ok) throw new RequestError(response.status, answer?.error)
+  if (Array.isArray(answer)) answer.omittedBefore = response.headers.get('Roundtable-Omitted-Before')
   return answer
 }
 

@@ -1,10 +1,10 @@
 // What happened: incidents and planned changes, the newest first.
 import {$, joined, make, setAttr, setContent, setText, setVisible, syncRows} from './dom.js'
 import {formatMoment} from './clock.js'
-import {problemOf, read} from './feed.js'
+import {discardedOf, problemOf, read} from './feed.js'
 import {linkTo} from './route.js'
 
-const maxEntries = 200, onOverview = 6
+const onOverview = 6
 const maxAge = 5000 // ms
 
 // readTimeline returns the feed of the timeline. It is fetched early if the overview suggests a new entry.
@@ -13,9 +13,9 @@ function readTimeline(o) {
     o.lease.epoch, o.maintenance, o.operations.map(op => op.id), (o.alerts ?? []).map(a => [a.code, a.member]),
     o.members.map(m => [m.id, m.started, m.maintenance])
   ])
-  const feed = read(`cluster/timeline?limit=${maxEntries}`, maxAge, version)
+  const feed = read('cluster/timeline', maxAge, version)
   if (feed.error?.status !== 404) return feed
-  const {data, error} = read(`cluster/history?incidents=true&limit=${maxEntries}`, maxAge, version) // an older member
+  const {data, error} = read('cluster/history?incidents=true', maxAge, version) // an older member
   const entries = data?.map(e => ({at: e.since || e.at, text: e.text, incident: true, members: [e.subject], actor: e.actor}))
   return {data: entries?.sort((a, b) => b.at.localeCompare(a.at)), error}
 }
@@ -37,7 +37,7 @@ function build() {
 }
 
 // showEntries renders the first limit entries, one line each. An expanded entry stays even when pushed past limit.
-export function showEntries(list, entries, limit = maxEntries) {
+export function showEntries(list, entries, limit = Infinity) {
   const shown = entries.filter((e, i) => i < limit || list.known?.get(e.key)?.parts.box.open)
   syncRows(list, shown, e => e.key, build, (row, e) => {
     setText(row.parts.time, formatMoment(e.at))
@@ -65,7 +65,9 @@ export function show(o) {
 export function timelineSection(o, title, member, limit) {
   const feed = readTimeline(o)
   const entries = entriesOf(feed).filter(e => !member || e.members.includes(member))
-  return {title, entries, limit, note: problemOf(feed) || (entries.length ? '' : 'Nothing so far.')}
+  const cut = entries.length > limit && [`The newest ${limit} of ${entries.length}. `, {text: 'Show all', href: '#history'}]
+  const note = problemOf(feed) || cut || discardedOf(feed, 'events') || (entries.length ? '' : 'Nothing so far.')
+  return {title, entries, limit, note}
 }
 
 export const historyView = o => ({title: 'What happened', sections: [timelineSection(o, '')]})

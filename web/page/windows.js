@@ -2,7 +2,7 @@
 import {$, formatCount, make, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {now, formatMoment} from './clock.js'
 
-const maxWindows = 8
+const maxWindows = 8, maxPeriods = 2
 const day = 24 * 3600 * 1000
 
 // uncounted returns the periods within the last ms milliseconds when our slots were not counted, newest first.
@@ -19,7 +19,9 @@ export function show(o) {
   total($('day'), r.last_24h, uncounted(r, day), r.unconfirmed_since)
   total($('week'), r.last_7d, uncounted(r, 7 * day), r.unconfirmed_since)
   const own = r.windows.find(w => w.counted_by)
-  const notes = [...own ? [`The latest windows were counted by ${own.counted_by} alone.`] : [], ...uncounted(r, 7 * day).slice(0, 2).map(period)]
+  const periods = uncounted(r, 7 * day)
+  const notes = [...own ? [`The latest windows were counted by ${own.counted_by} alone.`] : [], ...periods.slice(0, maxPeriods).map(period)]
+  if (periods.length > maxPeriods) notes.push(`And ${periods.length - maxPeriods} more, which roundtable round --days lists.`)
   if (Date.parse(r.counted_since) > now() - 7 * day) notes.push(`Not counted before ${formatMoment(r.counted_since)}.`)
   if (r.unconfirmed_since) notes.unshift(`Our blocks since ${formatMoment(r.unconfirmed_since)} are unconfirmed.`)
   setText($('counted'), notes.join(' '))

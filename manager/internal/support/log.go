@@ -51,6 +51,7 @@ type Log struct {
 	lines   []wire.LogLine // sorted by ID, not yet redacted
 	size    map[lineClass]int
 	lost    map[lineClass]int64 // ID of the newest discarded line
+	rotated int64               // ID of the oldest saved line, if a rotation may have deleted older ones
 	newest  int64
 	changed chan struct{} // closed when the next line arrives; nil if nobody is waiting
 }
@@ -135,6 +136,14 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 			}
 		}
 	}
+	if q.After == 0 {
+		page.Omitted.Before = l.completeSince(q)
+		for _, line := range l.lines[:start] {
+			if matches(line) {
+				page.Omitted.More++
+			}
+		}
+	}
 	size := 0
 	for _, line := range l.lines[start:] {
 		if !matches(line) {
@@ -156,6 +165,22 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 		}
 	}
 	return page
+}
+
+// completeSince returns the time before which lines that a query asks for have been discarded, or "". Block lines are
+// discarded all the time, so they count only if the query is for nodeos' lines. The caller holds mu.
+func (l *Log) completeSince(q Query) string {
+	id := l.rotated
+	for class, lost := range l.lost {
+		if class.source == q.Source || (q.Source == "" && !class.aboutBlocks) {
+			id = max(id, lost)
+		}
+	}
+	at := time.UnixMicro(id)
+	if id == 0 || at.Before(q.Since) {
+		return ""
+	}
+	return wire.FormatTime(at)
 }
 
 // await blocks until there is a line after the given ID, or ctx is done.

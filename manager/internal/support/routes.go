@@ -67,7 +67,7 @@ func (s server) getLogs(r *api.Request) (api.Response, error) {
 		redact.Refresh()
 		page = s.log.Page(q)
 	}
-	return api.Response{Body: page}, cmp.Or(err, r.Recheck())
+	return api.Response{Body: page, Omitted: page.Omitted}, cmp.Or(err, r.Recheck())
 }
 
 func (s server) getSupport(r *api.Request) (api.Response, error) {

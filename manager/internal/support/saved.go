@@ -34,6 +34,7 @@ func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.
 func (l *Log) Load(home string) (saved int64, err error) {
 	redact.Learn(secretsOf(l.settings()))
 	var lines []wire.LogLine
+	var rotated int64
 	for _, file := range []string{savedFile(home) + ".1", savedFile(home), blocksFile(home) + ".1", blocksFile(home)} {
 		text, readErr := os.ReadFile(file)
 		if !errors.Is(readErr, fs.ErrNotExist) {
@@ -44,6 +45,9 @@ func (l *Log) Load(home string) (saved int64, err error) {
 			if json.Unmarshal(encoded, &line) == nil { // a crash can leave half a line
 				lines = append(lines, line)
 			}
+		}
+		if file == savedFile(home)+".1" && len(lines) > 0 {
+			rotated = lines[0].ID
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b wire.LogLine) int { return cmp.Compare(a.ID, b.ID) })
@@ -60,6 +64,7 @@ func (l *Log) Load(home string) (saved int64, err error) {
 	l.lines = earlier.lines
 	l.size = earlier.size
 	l.lost = earlier.lost
+	l.rotated = rotated
 	l.newest = earlier.newest
 	return saved, err
 }

@@ -146,11 +146,7 @@ func ReadToken(file string, in io.Reader) (Secret, error) {
 		}
 		in = f
 	}
-	const maxBytes = 4096
-	text, err := io.ReadAll(io.LimitReader(in, maxBytes))
-	if err == nil {
-		text, err = textfile.Decode(text)
-	}
+	text, err := textfile.ReadAll(in, file)
 	token := textfile.CleanValue(string(text))
 	switch {
 	case err != nil:

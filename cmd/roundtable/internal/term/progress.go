@@ -29,7 +29,10 @@ func (p *Progress) Show(text string, below ...string) {
 	switch {
 	case p.Live():
 		p.Clear()
-		below = below[:min(len(below), maxExtraLines)]
+		if len(below) > maxExtraLines {
+			const kept = maxExtraLines - 1
+			below = append(below[:kept:kept], fmt.Sprintf("and %d more", len(below)-kept))
+		}
 		seconds := fmt.Sprintf("  %.1f s", p.w.Now().Sub(p.began).Seconds())
 		fmt.Fprintf(p.w, "%s%s", p.w.escape(Yellow.Paint(p.cut(text, len(seconds)+1))), seconds)
 		for _, line := range below {

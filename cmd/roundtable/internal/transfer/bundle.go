@@ -119,9 +119,12 @@ const upgradeHint = "run the same version of Roundtable on both hosts"
 
 func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 	const retryHint = "on the other host, run: roundtable home export | ssh HOST roundtable home import"
-	text, err := io.ReadAll(io.LimitReader(r, maxExport))
+	text, err := io.ReadAll(io.LimitReader(r, maxExport+1))
 	if err != nil {
 		return nil, err
+	}
+	if len(text) > maxExport {
+		return nil, hint.New(fmt.Sprintf("the input is larger than %d MiB, the limit for an export", maxExport>>20), retryHint)
 	}
 	text, err = textfile.DecodeTidy(text)
 	if err != nil {

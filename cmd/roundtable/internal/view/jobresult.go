@@ -121,7 +121,7 @@ func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	i := slices.IndexFunc(logs, hasOutput)
 	switch {
 	case len(logs) == 0:
-		notes.Line("no member has matching output")
+		notes.Line("no member has matching output; each keeps that of a job's last 16 attempts")
 	case i < 0:
 	case logs[i].Text == "":
 		notes.Line("run %d, attempt %d on %s has printed nothing", logs[i].Firing, logs[i].Attempt, logs[i].Member)

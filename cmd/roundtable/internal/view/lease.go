@@ -11,8 +11,8 @@ import (
 
 const maxPastLeases = 8
 
-// Lease prints the lease, the candidates for it and earlier leases.
-func Lease(w *term.Printer, l wire.Lease) {
+// Lease prints the lease, the candidates for it and earlier leases. It returns how many of those it left out.
+func Lease(w *term.Printer, l wire.Lease) (omitted int) {
 	w.Para("", "lease     ", leaseLine(l))
 	if l.Epoch > 0 && !revokedByRecovery(l) {
 		w.Para("", "granted   ", fmt.Sprintf("from slot %d (%s); now is slot %d", l.First, DateTime(l.FirstAt), l.Slot))
@@ -27,7 +27,7 @@ func Lease(w *term.Printer, l wire.Lease) {
 	}
 	w.Table([]string{"#", "candidate", "fit", "reason"}, rows)
 	if len(l.Past) == 0 {
-		return
+		return 0
 	}
 	w.Line("")
 	rows = [][]any{}
@@ -41,6 +41,7 @@ func Lease(w *term.Printer, l wire.Lease) {
 		rows = append(rows, []any{p.Epoch, OrDash(p.Holder), p.First, p.Last, DateTime(p.FirstAt), end})
 	}
 	w.Table([]string{"epoch", "holder", "first", "last", "from", "end"}, rows)
+	return len(l.Past) - len(rows)
 }
 
 // revokedByRecovery reports whether a recovery revoked the lease, so that it has no holder.

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/shortlist"
 	"roundtable/meter"
 )
 
@@ -159,21 +160,11 @@ func gapList(gaps []wire.BlockRange) string {
 		}
 		list = append(list, text)
 	}
-	return joinTruncated(list, len(list))
+	return shortlist.Join(list, maxListed)
 }
 
 func conflictList(r wire.Reader) string {
-	return joinTruncated(r.Conflicts, r.Summary().Conflicts)
-}
-
-// joinTruncated names the first entries of list, and says how many of the total it leaves out.
-func joinTruncated(list []string, total int) string {
-	shown := list[:min(len(list), maxListed)]
-	text := strings.Join(shown, ", ")
-	if more := total - len(shown); more > 0 {
-		return fmt.Sprintf("%s and %d more", text, more)
-	}
-	return text
+	return shortlist.JoinOf(r.Conflicts, maxListed, r.Summary().Conflicts)
 }
 
 func blockOrNone(num uint32) string {

@@ -47,7 +47,7 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	if err == nil {
 		v := visibleTo(r, jobView(state, s.cluster.Peers(), j, s.now()))
 		s.addBlockRange(r.Context(), j, v.Firing)
-		return api.Response{Body: v}, nil
+		return api.Response{Body: v, Omitted: wire.Omitted{Before: wire.FormatMillis(j.ResultsCompleteSince())}}, nil
 	}
 	if refused := refusedFilesOf(state, id); len(refused) > 0 {
 		missing := notFound(fsm.ErrNoJob, id)
