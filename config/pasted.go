@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -71,7 +72,7 @@ func (f field) texts() []string {
 }
 
 // checkCharacters returns an error that names the first wrong character in a key's value.
-func (f field) checkCharacters() error {
+func (c *Config) checkCharacters(f field) error {
 	if f.key == "node.args" {
 		return nodeargs.CheckArgs(f.texts())
 	}
@@ -83,11 +84,21 @@ func (f field) checkCharacters() error {
 		case f.isPlain():
 			check = textfile.CheckASCII
 		}
-		if err := check(text); err != nil {
+		if err := check(c.asWritten(text)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// asWritten removes the folder that was put before a relative path, and that would hide the path's first character.
+func (c *Config) asWritten(path string) string {
+	for _, folder := range []string{c.Manager.Home, filepath.Dir(c.file)} {
+		if relative, found := strings.CutPrefix(path, folder+"/"); found {
+			return relative
+		}
+	}
+	return path
 }
 
 // pastedCause returns what to add to the message about an invalid value: a character that may be the cause, or "".
@@ -96,7 +107,7 @@ func (c *Config) pastedCause(key string) string {
 	if !known {
 		return ""
 	}
-	err := f.checkCharacters()
+	err := c.checkCharacters(f)
 	if err == nil && f.isLocation() { // a file may be missing because of a character within its path
 		err = textfile.CheckPasted(strings.Join(f.texts(), ""))
 	}
@@ -109,7 +120,7 @@ func (c *Config) pastedCause(key string) string {
 // checkPasted reports pasted text that is otherwise accepted, in the values and in the files that they name.
 func (c *Config) checkPasted(found *problems) {
 	for _, f := range c.fieldsWithEntries() {
-		if f.checkCharacters() != nil {
+		if c.checkCharacters(f) != nil {
 			found.add(c, f.key, "", "cannot work as it is written") // add names the character
 		}
 	}

@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,7 +17,7 @@ var keyLabels = []string{"private", "public", "key", "signature-provider", "priv
 // by "Private key:", or in signature-provider form, PUBLIC=KEY:PRIVATE. A public key must match the private key on its
 // line or, if there is none, another in the file. `#` starts a comment. Errors never contain any of the text.
 func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
-	text, err := textfile.DecodeTidy(text)
+	text, err := textfile.Decode(text)
 	if err != nil {
 		return nil, err
 	}
@@ -29,11 +28,11 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 	}
 	var public []keyAtLine
 	number := 0
-	for line := range bytes.Lines(text) {
+	for line := range strings.Lines(textfile.UnixLines(string(text))) {
 		number++
-		line, _, _ = bytes.Cut(line, []byte("#"))
+		line, _, _ = strings.Cut(line, "#")
 		var lineKey *k1.PrivateKey
-		for _, word := range strings.FieldsFunc(string(line), func(r rune) bool { return strings.ContainsRune(" \t\r\n\"'=:,;[]", r) }) {
+		for _, word := range strings.FieldsFunc(textfile.Clean(line), func(r rune) bool { return strings.ContainsRune(" \t\r\n\"'=:,;[]", r) }) {
 			if slices.Contains(keyLabels, strings.ToLower(word)) {
 				continue
 			}
@@ -46,7 +45,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 			case strings.HasPrefix(word, "PVT_BLS_") || strings.HasPrefix(word, "PUB_BLS_"):
 				return nil, fmt.Errorf("line %d: a finalizer key (BLS) belongs in a signature-provider line of the node's config template", number)
 			case err != nil:
-				return nil, textfile.Explain(fmt.Errorf("line %d: %w", number, err), word)
+				return nil, textfile.Explain(fmt.Errorf("line %d: %w", number, err), line)
 			case lineKey != nil:
 				return nil, fmt.Errorf("line %d: two private keys: put each on its own line", number)
 			}

@@ -67,7 +67,13 @@ func checkLine(line string) error {
 	}
 	setting, _, _ := strings.Cut(CleanINI(line), "#")
 	key, value, _ := strings.Cut(setting, "=")
-	return Setting{Key: strings.Trim(key, iniWhitespace), Value: strings.Trim(value, iniWhitespace)}.checkCharacters()
+	clean := Setting{Key: strings.Trim(key, iniWhitespace), Value: strings.Trim(value, iniWhitespace)}
+	isAddress := !isFreeText(clean.Key) && (strings.HasSuffix(clean.Key, "-address") || strings.HasSuffix(clean.Key, "-endpoint"))
+	if host, _, _ := strings.Cut(clean.Value, ":"); isAddress && strings.Contains(host, " ") {
+		written, _, _ := strings.Cut(line, "#")
+		return textfile.CheckASCII(written) // a plain space is no better than a special one here
+	}
+	return clean.checkCharacters()
 }
 
 func (s Setting) checkCharacters() error {
