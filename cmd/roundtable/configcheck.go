@@ -115,7 +115,7 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 	if err := doctor.BootstrapWarning(c); err != nil {
 		warn("bootstrap", err)
 	}
-	if errors.Is(envErr, instance.ErrExport) {
+	if errors.Is(envErr, instance.ErrIgnoredLine) {
 		warn("", hint.With(envErr, "write NAME=value"))
 	}
 	return warnings
@@ -126,7 +126,7 @@ func skippedChecks(c *config.Config, envErr error) (checks []string) {
 	if ownedByAnotherUser(c.Manager.Home) {
 		checks = append(checks, "whether the home's owner can read the files; to check, run this as root on a file in the home")
 	}
-	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {
+	if envErr != nil && !errors.Is(envErr, instance.ErrIgnoredLine) {
 		checks = append(checks, fmt.Sprintf("the service's environment file (%v); to check it, run this as root", envErr))
 	}
 	if source := doctor.UncheckedBootstrap(c); source != "" {

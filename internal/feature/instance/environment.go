@@ -20,8 +20,8 @@ func (n Name) EnvironmentFile() string {
 	return filepath.Join(EnvironmentDir, string(n)+".env")
 }
 
-// ErrExport means that systemd ignores a line of an environment file, such as a shell's export. Its other lines are valid.
-var ErrExport = errors.New("systemd ignores a line")
+// ErrIgnoredLine means that systemd ignores a line of an environment file, such as an export. The others are valid.
+var ErrIgnoredLine = errors.New("systemd ignores a line")
 
 // Environment returns the NAME=value pairs from the environment file of a home's service, or none if no service uses
 // that home. root is the file system's root.
@@ -49,11 +49,11 @@ func Environment(root, home string) ([]string, error) {
 // checkIgnoredLines reports the first line that looks like an assignment, but that systemd does not take for one.
 func checkIgnoredLines(text string) error {
 	if exportLine.MatchString(text) {
-		return fmt.Errorf(`%w that begins with "export"`, ErrExport)
+		return fmt.Errorf(`%w that begins with "export"`, ErrIgnoredLine)
 	}
 	for line := range strings.Lines(text) {
 		if !assignment.MatchString(line) && assignment.MatchString(textfile.Clean(line)) {
-			return textfile.Explain(ErrExport, line)
+			return textfile.Explain(ErrIgnoredLine, line)
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func (e *exam) checkEnvironment() {
 		}
 	}
 	switch {
-	case errors.Is(env.Err, instance.ErrExport):
+	case errors.Is(env.Err, instance.ErrIgnoredLine):
 		l.warn("write NAME=value", "%v", env.Err)
 	case errors.Is(env.Err, fs.ErrPermission):
 		l.unknown("%v; run this as root", env.Err)
