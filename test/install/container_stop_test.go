@@ -58,12 +58,12 @@ func TestAKeosdInTheContainerIsNotStopped(t *testing.T) {
 	address := loopback.Address(t)
 	_, port, _ := net.SplitHostPort(address)
 	for name, c := range map[string]struct{ listen, url, await string }{
-		"a published port": {"tcp :" + port, "http://" + address, ""},
+		"a published port": {"tcp :" + port, "http://" + address + "/v1/wallet/sign_digest", ""},
 		"a socket":         {"unix /config/keosd.sock", "unix:///config/keosd.sock", "until [ -S /config/keosd.sock ]; do :; done; "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newDockerNode(t)
-			config := strings.Replace(imageConfig, "KEY:"+imageKey, "KEOSD:"+c.url+"/v1/wallet/sign_digest", 1)
+			config := strings.Replace(imageConfig, "KEY:"+imageKey, "KEOSD:"+c.url, 1)
 			config += "keosd-provider-timeout = 400\n"
 			if err := os.WriteFile(filepath.Join(n.dir, "config/config.ini"), []byte(config), 0o600); err != nil {
 				t.Fatal(err)
