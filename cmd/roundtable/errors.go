@@ -32,7 +32,9 @@ func explain(err error) error {
 		return code
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok {
-		return exit.New(exit.Failed, err.Error(), refusalHint(e, uncertain)).Because(reason(e.Code))
+		refusal := exit.New(exit.Failed, err.Error(), refusalHint(e, uncertain)).Because(reason(e.Code))
+		refusal.Confirm = e.Confirm
+		return refusal
 	}
 	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
 		return explainUnreachable(e, uncertain).Because(reason(""))

@@ -26,6 +26,9 @@ func TestAReplacementIsConfirmedOnlyWithYes(t *testing.T) {
 		if code, _, errs := commandWithInput("a = 1\n", args...); code != 1 || !strings.Contains(errs, dropped) {
 			t.Errorf("%s: got exit code %d and %q, want the refusal", line, code, errs)
 		}
+		if _, out, _ := commandWithInput("a = 1\n", append(args, "--output", "json")...); !strings.Contains(out, `"confirm":"c0de"`) {
+			t.Errorf("%s --output json: got %q, want the code that confirms it", line, out)
+		}
 		if code, out, errs := commandWithInput("a = 1\n", append(args, "--yes")...); code != 0 || !strings.Contains(out, dropped) {
 			t.Errorf("%s --yes: got exit code %d and %q %q, want the difference", line, code, out, errs)
 		}

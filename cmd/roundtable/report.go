@@ -81,7 +81,7 @@ func machineReadableError(err error) *wire.Error {
 		}
 	}
 	return &wire.Error{
-		Code: code, Operation: list[0].Operation,
+		Code: code, Operation: list[0].Operation, Confirm: list[0].Confirm,
 		Message: exit.Scrub(strings.Join(messages, "\n")), Hint: exit.Scrub(strings.Join(hints, "\n")),
 	}
 }

@@ -26,6 +26,7 @@ type Error struct {
 
 	Reason    string // machine-readable error code; if empty, DefaultReason applies
 	Operation string // ID of the operation that failed, if any
+	Confirm   string // wire.Error.Confirm of a refusal
 }
 
 // Error returns the message.
