@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/archives"
+	"roundtable/internal/lib/shortlist"
 )
 
 // versionFolder returns the folder whose run.toml describes the version, or "" if the archive has no such file. That is
@@ -86,7 +87,7 @@ func (t *tree) binary(want string) (string, error) {
 		return all[0], nil
 	}
 	return "", problem(ErrNoBinary, "specify one of them by its path", "the archive has %d files called %s: %s",
-		len(all), want, strings.Join(all[:min(len(all), 10)], ", "))
+		len(all), want, shortlist.Join(all, 10))
 }
 
 // sampleFiles lists the archive's first files, executables first.
@@ -101,5 +102,5 @@ func (t *tree) sampleFiles() string {
 		}
 		return 1
 	})
-	return strings.Join(list[:min(len(list), 10)], ", ")
+	return shortlist.Join(list, 10)
 }
