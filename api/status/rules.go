@@ -42,7 +42,6 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes, known 
 		{producing, s.checkSchedule},
 		{producing, func(a *Alerts) { s.checkMissedSlots(a, known) }},
 		{producing, s.checkUncountedSlots},
-		{producing, s.checkFences},
 		{true, s.checkCertificate},
 		{true, s.checkCAKey},
 		{true, s.checkHeartbeats},

@@ -34,15 +34,6 @@ func (s *Snapshot) checkGates(alerts *Alerts) {
 	}
 }
 
-func (s *Snapshot) checkFences(alerts *Alerts) {
-	for _, id := range s.State.MemberIDs() {
-		if s.State.Members[id].Fence == "pause" {
-			alerts.Add(wire.AlertWeakFence, "member %s fences by pausing its node, which is weaker than the gate", id).
-				Member(id)
-		}
-	}
-}
-
 // checkSigningKeys reports members that cannot sign for an upcoming schedule, and key file changes that were not
 // applied. A member that cannot sign for the active schedule is unfit, which has its own alert.
 func (s *Snapshot) checkSigningKeys(alerts *Alerts) {

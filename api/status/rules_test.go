@@ -485,10 +485,6 @@ func TestRoundAlerts(t *testing.T) {
 
 func TestSettingAlerts(t *testing.T) {
 	run(t, map[string]func(*fixture){
-		"weak fence": func(f *fixture) {
-			f.member("b", func(m *fsm.Member) { m.Fence = "pause" })
-			f.want("warning weak_fence: member b fences by pausing")
-		},
 		"cluster in maintenance": func(f *fixture) {
 			f.Now = now.Add(-time.Hour)
 			f.apply(fsm.PatchCluster{Maintenance: new(true)})

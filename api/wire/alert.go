@@ -61,7 +61,7 @@ const (
 	AlertSigningKeyMissing   = "signing_key_missing"
 	AlertSigningKeyRetained  = "signing_key_retained"
 	AlertKeyFileProblem      = "key_file_problem"
-	AlertWeakFence           = "weak_fence"
+	AlertWeakFence           = "weak_fence" // never raised
 	AlertCertificateEnds     = "certificate_ends"
 	AlertConfigurationFailed = "configuration_failed"
 	AlertConfigurationWaits  = "configuration_waits"

@@ -119,7 +119,6 @@ var reasons = map[string]string{
 	"it takes five minutes to hours to arise":                  "snapshot_old reader_uploads_late job_stuck job_behind",
 	"it takes hundreds of pinned backups":                      "catalogue_full",
 	"it depends on elections that a test cannot cause at will": "members_far_apart",
-	"no released program can set up such a member":             "weak_fence",
 }
 
 func TestEveryAlertHasARowOrAReason(t *testing.T) {
