@@ -66,7 +66,7 @@ type PlanRequest struct {
 	Blackout   string `json:"blackout,omitempty"`
 	Missed     string `json:"missed,omitempty"` // default: skip
 	Late       string `json:"late,omitempty"`
-	Tries      int    `json:"tries,omitempty"` // default: one retry, on another member; a PlanPatch can set 0
+	Tries      *int   `json:"tries,omitempty"` // retries after a failure; nil: one, on another member
 	Disabled   bool   `json:"disabled,omitempty"`
 
 	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that has no substitute

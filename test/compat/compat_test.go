@@ -23,6 +23,11 @@ var (
 
 const addedHeader = "# Exported since this release, and why it cannot be private. One line each: NAME: REASON\n"
 
+// intendedBreaks are the incompatible changes for which docs/reference/upgrading.md has a step.
+var intendedBreaks = []string{
+	"api/wire.PlanRequest.Tries: changed from int to *int", // 0 could not be sent
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -58,7 +63,7 @@ func TestReleasesStillCompile(t *testing.T) {
 			found, err := compare(*tree, unpack(t, file), current)
 			must(t, err)
 			for _, change := range found.breaks {
-				if isPromised(change) {
+				if isPromised(change) && !slices.Contains(intendedBreaks, change) {
 					t.Errorf("incompatible: %s", change)
 				}
 			}
