@@ -2634,6 +2634,7 @@ components:
         address: {type: string}
         suffrage: {type: string, enum: [voter, nonvoter, staging]}
         trouble: {type: string, description: Why the last contact failed; absent if alive or unknown}
+        rejects_gossip: {type: boolean, description: "Its gossip port is reachable, but refuses this member, as with another cluster name or gossip key"}
         alive: {type: boolean}
         applied_index: {type: integer, format: int64}
     Snapshot:
