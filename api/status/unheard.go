@@ -10,13 +10,13 @@ import (
 // probeNoticeTime is longer than gossip's probes take to notice a death.
 const probeNoticeTime = 30 * time.Second
 
-// rejectedAdvice is the cure if gossip arrives, and is refused.
-const rejectedAdvice = "make cluster.name and the gossip key the same on all members"
+// RejectedAdvice is the cure if gossip arrives, and is refused.
+const RejectedAdvice = "make cluster.name and the gossip key the same on all members"
 
 // unheardAdvice returns the cure for a member that runsUnheard.
 func (s *Snapshot) unheardAdvice(id string) string {
 	if s.server(id).RejectsGossip {
-		return rejectedAdvice
+		return RejectedAdvice
 	}
 	return "check the route between the two hosts, and open the gossip port for UDP and TCP"
 }
@@ -25,7 +25,7 @@ func (s *Snapshot) unheardAdvice(id string) string {
 func (s *Snapshot) deafAdvice(id string) string {
 	for _, peer := range s.Servers {
 		if peer.RejectsGossip && (id == s.Self || id == peer.ID) {
-			return peer.Trouble + "; " + rejectedAdvice
+			return peer.Trouble + "; " + RejectedAdvice
 		}
 	}
 	return "open that port for UDP and TCP, on the other hosts too, or correct manager.advertise"

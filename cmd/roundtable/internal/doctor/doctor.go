@@ -89,6 +89,7 @@ func Examine(ctx context.Context, o Options) Report {
 		e.fetchOverview(ctx)
 		e.checkManager()
 	}})
+	e.runAll(ctx, step{"config", networkLimit, (*exam).checkEffect})
 	if e.cfg.HasNode() {
 		e.previewErr = hint.With(stuck.ErrNoAnswer, stuck.Hint) // unless the preview ends in time
 		e.runAll(ctx, local("nodeos config", func(e *exam) { e.previewErr = e.previewStart() }))
@@ -166,6 +167,13 @@ func (e *exam) checkConfig() {
 			detail = fmt.Sprintf("%s (it is %s)", detail, p.Value)
 		}
 		e.checkFor("config", p.Key).fail(p.Hint, "%s", detail)
+	}
+}
+
+// checkEffect warns of the settings that a start tolerates, and that a reload refuses.
+func (e *exam) checkEffect(ctx context.Context) {
+	for _, p := range config.Problems(manager.IneffectiveSettings(ctx, e.cfg, e.Host.Now())) {
+		e.checkFor("config", p.Key).warn(p.Hint, "%s", p.Message)
 	}
 }
 

@@ -27,6 +27,8 @@ type peer struct {
 	name   string
 	status *wire.Member // nil if it is known only from manager.join
 	ports  []*probe
+
+	rejection string // how it refuses this member's gossip, or ""
 }
 
 // probe is one TCP port of a peer.
@@ -66,7 +68,7 @@ func (e *exam) peers() (all []peer) {
 		if m.ID == e.cfg.Manager.ID || m.Raft == "" || err != nil {
 			continue
 		}
-		p := peer{m.ID, &m, []*probe{{use: "raft", address: m.Raft}, {use: "API", address: api.Host}}}
+		p := peer{name: m.ID, status: &m, ports: []*probe{{use: "raft", address: m.Raft}, {use: "API", address: api.Host}}}
 		if _, shared := known[hostOf(m.Raft)]; shared {
 			known[hostOf(m.Raft)] = -1
 		} else {
@@ -107,12 +109,29 @@ func (e *exam) checkMembers(ctx context.Context) {
 		}
 	}
 	wg.Wait()
+	rejections := e.gossipRejections(ctx)
 	for _, p := range peers {
+		p.rejection = rejections[p.name]
 		l := e.checkFor("member", p.name)
 		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) && e.checkTLS(ctx, l, p) {
 			e.checkListening(l, p, rtt)
 		}
 	}
+}
+
+// gossipRejections returns, by member, how it refuses the running manager's gossip. It is empty if that is unknown.
+func (e *exam) gossipRejections(ctx context.Context) map[string]string {
+	rejections := map[string]string{}
+	if !e.running || e.manager == nil {
+		return rejections
+	}
+	raft, _ := e.manager.Raft(ctx) // a silent member is reported in any case
+	for _, p := range raft.Peers {
+		if p.RejectsGossip {
+			rejections[p.ID] = p.Trouble
+		}
+	}
+	return rejections
 }
 
 // checkReached returns the round-trip time, or reports the first port that did not answer.
@@ -200,6 +219,8 @@ func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 			p.ports[closed].address, millis(rtt))
 	case !e.running || p.status == nil:
 		l.ok("%s (UDP is checked once this manager is running)", reached)
+	case !alive && p.rejection != "":
+		l.warn(status.RejectedAdvice, "%s; but for gossip, %s", reached, p.rejection)
 	case !alive || p.status.RTTMs == 0:
 		l.warn("allow its gossip port for UDP too, in both directions; if it just started, wait a few seconds",
 			"%s; but it has not answered any gossip ping over UDP", reached)
