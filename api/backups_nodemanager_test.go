@@ -103,8 +103,8 @@ func TestRestoreSelectsABackupInARepositoryOfTheMember(t *testing.T) {
 	}
 	var m wire.Member
 	call(t, srv, http.MethodGet, "/cluster/members/a", "", &m)
-	if len(m.Repositories) != 1 {
-		t.Errorf("the member shows the repositories %q, want one", m.Repositories)
+	if m.Backup == nil || len(m.Backup.Repositories) != 1 {
+		t.Errorf("the member shows %+v, want one repository", m.Backup)
 	}
 }
 

@@ -1771,7 +1771,7 @@ components:
         fence: {type: string, description: "`gate`, or empty for a witness or a reader"}
         version: {type: string, description: Roundtable version}
         node_version: {type: string, description: nodeos version}
-        repositories: {type: array, items: {type: string}, description: "The names of its backup repositories; absent if it has none or has not reported them"}
+        backup: {$ref: "#/components/schemas/MemberBackup"}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
         api: {type: string, description: "URL of its API"}
         raft: {type: string}
@@ -2716,6 +2716,12 @@ components:
         keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
+    MemberBackup:
+      type: object
+      description: Where a member can store and read backups; absent if it has reported no repository
+      required: [repositories]
+      properties:
+        repositories: {type: array, items: {type: string}, description: Their names}
     NodeHistory:
       type: object
       description: The state history, traces or full block log that a node keeps; absent if it keeps none. Only the restore of a snapshot from `fits_from` to `fits_to` leaves them intact.

@@ -52,8 +52,7 @@ type Member struct {
 
 	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps no history
 
-	// Repositories are the names of its backup repositories. They are omitted if it has none or has not reported them.
-	Repositories []string `json:"repositories,omitempty"`
+	Backup *MemberBackup `json:"backup,omitempty"` // omitted if it has reported no backup repository
 
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // readers only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
@@ -62,6 +61,11 @@ type Member struct {
 	// describes the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
+}
+
+// MemberBackup says where a member can store and read backups.
+type MemberBackup struct {
+	Repositories []string `json:"repositories"` // by name
 }
 
 // NodeHistory is the history that a member's node keeps. Restoring a chain snapshot of any block from FitsFrom to

@@ -57,7 +57,10 @@ func newestRestorable(con *console, list []wire.Backup, m wire.Member) wire.Back
 
 // preferReachable returns the backups in the member's repositories, or all backups if none is known to be there.
 func preferReachable(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
-	isElsewhere := func(b wire.Backup) bool { return !slices.Contains(m.Repositories, b.Repository) }
+	if m.Backup == nil {
+		return list
+	}
+	isElsewhere := func(b wire.Backup) bool { return !slices.Contains(m.Backup.Repositories, b.Repository) }
 	reachable := slices.DeleteFunc(slices.Clone(list), isElsewhere)
 	if len(reachable) == 0 {
 		return list

@@ -43,7 +43,7 @@ func TestLatestSkipsWhatTheNodeCannotRead(t *testing.T) {
 func TestLatestIsInARepositoryOfTheMember(t *testing.T) {
 	for _, line := range []string{"restore latest --member b --yes", "verify latest --member b"} {
 		f := newFakeAPI(t)
-		f.on("GET /cluster/members/b", wire.Member{ID: "b", Repositories: []string{"cloud"}})
+		f.on("GET /cluster/members/b", wire.Member{ID: "b", Backup: &wire.MemberBackup{Repositories: []string{"cloud"}}})
 		f.on("GET /cluster/backups", []wire.Backup{
 			{ID: "2", State: fsm.BackupDone, Repository: "disk"}, {ID: "1", State: fsm.BackupDone, Repository: "cloud"},
 		})
