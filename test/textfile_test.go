@@ -21,6 +21,7 @@ var readsRaw = map[string]string{
 	"attach/keys.go":                          "gate.ParseKeys decodes",
 	"attach/record.go":                        "the record is ours",
 	"attach/untrusted.go":                     "the guard file and the drop-in are ours",
+	"cmd/roundtable/internal/setup/all.go":    "it copies bytes, and gate.ParseKeys decodes",
 	"cmd/roundtable/internal/setup/attach.go": "gate.ParseKeys and security.ParseCertificates decode",
 	"cmd/roundtable/internal/setup/copy.go":   "it copies bytes",
 	"internal/feature/alert/alert.go":         "the file is built in",

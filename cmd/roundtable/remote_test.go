@@ -213,7 +213,7 @@ func TestBadTarget(t *testing.T) {
 		{"--context b", "/dev/null", "not a directory", "--home", exit.Usage},
 		{"", loose, "others may read", "chmod 600", exit.Failed},
 		{"", bad, "line 2 is invalid", "token_file", exit.Failed},
-		{"", strange, "unknown key contexts.a.tokn", "token_file", exit.Failed},
+		{"", strange, "contexts.a.tokn: unknown key", "token_file", exit.Failed},
 		{"--home /nowhere", "", "no manager answered: unix:///nowhere/api.sock",
 			"no manager is running with that home", exit.Unreachable},
 		{"--server https://127.0.0.1:1 --ca " + empty + " --server unix:///", "", "contains no certificate", "--ca", exit.Usage},

@@ -50,7 +50,8 @@ func Inspect(home string) (Status, error) {
 	return sendRequest(ctx, home, request{})
 }
 
-// HasSocket reports whether a keeper has used a folder as its home, and has not stopped cleanly since.
+// HasSocket reports whether a keeper has used a folder as its home, and has not stopped cleanly since. On error it
+// says no: a reload, which asks through that socket, could not have begun.
 func HasSocket(dir string) bool {
 	_, err := os.Lstat(filepath.Join(dir, socketName))
 	return err == nil

@@ -170,7 +170,8 @@ func (e *exam) checkRoundTrip(l line, rtt time.Duration) bool {
 }
 
 // checkTLS returns false if a peer and this member do not accept each other's certificates. The peer's
-// ports are open then, and yet it stays silent, which looks like a firewall for UDP.
+// ports are open then, and yet it stays silent, which looks like a firewall for UDP. On error it reports that
+// error as a finding, and returns false.
 func (e *exam) checkTLS(ctx context.Context, l line, p peer) bool {
 	i := slices.IndexFunc(p.ports, func(port *probe) bool { return port.use == "API" && port.err == nil })
 	if i < 0 || e.cfg.Plain() {

@@ -91,7 +91,8 @@ func (e *exam) checkBinaryTrusted(l line) bool {
 const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
 
 // checkNextProgram checks the binary that the node will run next. A package may have replaced it, or removed a library
-// that it needs, and neither harms the running process. It reports whether it has found nothing to say.
+// that it needs, and neither harms the running process. It reports whether it has found nothing to say. On error it
+// reports that error as a finding, and returns false.
 func (e *exam) checkNextProgram(ctx context.Context, l line) bool {
 	if e.nodePreview == nil {
 		l.unknown("the node's next start cannot be tried without its configuration")

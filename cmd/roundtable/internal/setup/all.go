@@ -104,7 +104,8 @@ func createAll(host Host, opts Options) error {
 	return nil
 }
 
-// hasCAKeyOf reports whether this home has the key of the CA that a complete home trusts.
+// hasCAKeyOf reports whether this home has the key of the CA that a complete home trusts. On error it does not, so
+// no home is made from it.
 func (m homeSpec) hasCAKeyOf(all []homeSpec) bool {
 	own := security.InHome(m.home)
 	_, keyErr := os.Stat(own.CAKey)
