@@ -102,7 +102,8 @@ func TestBackupMetrics(t *testing.T) {
 		t.Error("backup metrics exist without any backup")
 	}
 	expectMetrics(t, srv, "successful_backups 0", `roundtable_operations_total{kind="backup",outcome="failed"} 0`)
-	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindBackup, Every: 3_600_000, Task: fsm.Task{Copies: fsm.CopiesData}}, ""); err != nil {
+	nightly := fsm.Plan{ID: "nightly", Name: fsm.KindBackup, Every: 3_600_000, Task: fsm.Task{Copies: fsm.CopiesData}}
+	if _, err := w.PutPlan(t.Context(), nightly, ""); err != nil {
 		t.Fatal(err)
 	}
 	at, due := fmt.Sprintf("%g", float64(now.Unix())), fmt.Sprintf("%g", float64(now.Unix()+3600))

@@ -64,7 +64,7 @@ func socketListener(ctx context.Context, path string) (pid int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return 0, err

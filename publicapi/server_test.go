@@ -347,7 +347,8 @@ func TestLimits(t *testing.T) {
 	if got := w.node.taken(); len(got) != 1 || !strings.HasSuffix(got[0], " "+strings.Repeat("x", defaultMaxBody)) {
 		t.Error("the largest request did not arrive as it was")
 	}
-	w.expect(http.StatusRequestEntityTooLarge, "max_body, which is 2097152 bytes: it has 2097153", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody+1))
+	w.expect(http.StatusRequestEntityTooLarge, "max_body, which is 2097152 bytes: it has 2097153",
+		http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody+1))
 	code := w.raw("GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 2*maxHeader) + "\r\n\r\n")
 	if code != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("a large header: %d", code)

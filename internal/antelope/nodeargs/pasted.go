@@ -68,7 +68,8 @@ func checkLine(line string) error {
 	setting, _, _ := strings.Cut(CleanINI(line), "#")
 	key, value, _ := strings.Cut(setting, "=")
 	clean := Setting{Key: strings.Trim(key, iniWhitespace), Value: strings.Trim(value, iniWhitespace)}
-	isAddress := !isFreeText(clean.Key) && (strings.HasSuffix(clean.Key, "-address") || strings.HasSuffix(clean.Key, "-endpoint"))
+	namesAddress := strings.HasSuffix(clean.Key, "-address") || strings.HasSuffix(clean.Key, "-endpoint")
+	isAddress := namesAddress && !isFreeText(clean.Key)
 	if host, _, _ := strings.Cut(clean.Value, ":"); isAddress && strings.Contains(host, " ") {
 		written, _, _ := strings.Cut(line, "#")
 		return textfile.CheckASCII(written) // a plain space is no better than a special one here

@@ -113,7 +113,8 @@ func isBlockLog(head []byte) bool {
 var (
 	// hostFiles belong to the host that an archive was made on, or describe its folders. No node may get another's
 	// record of votes (facts 38, 39).
-	hostFiles = regexp.MustCompile(`(^|/)(finalizers/.*|roundtable\.lock|local/chain|(nodeos|stdout|stderr)\.log|[^/]*\.pid)$`)
+	hostFiles = regexp.MustCompile(
+		`(^|/)(finalizers/.*|roundtable\.lock|local/chain|(nodeos|stdout|stderr)\.log|[^/]*\.pid)$`)
 	// dataFiles are the main files of a node's data, perhaps compressed or split.
 	dataFiles = regexp.MustCompile(`^(shared_memory\.bin|fork_db\.dat|(blocks|\w+_history)(-\d+-\d+)?\.(log|index))`)
 )

@@ -79,7 +79,9 @@ func TestEnvironmentOfANamedInstanceWithAMovedHome(t *testing.T) {
 }
 
 func TestALineThatSystemdIgnoresIsReported(t *testing.T) {
-	for text, want := range map[string]string{"A=\u00a0b\n# \u00a0B=c": "<nil>", "export A=b": "export", "A=b\n\u00a0B=c": "U+00A0"} {
+	for text, want := range map[string]string{
+		"A=\u00a0b\n# \u00a0B=c": "<nil>", "export A=b": "export", "A=b\n\u00a0B=c": "U+00A0",
+	} {
 		if err := checkIgnoredLines(text); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+q: got %v, want %s", text, err, want)
 		}

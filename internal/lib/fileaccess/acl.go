@@ -33,7 +33,8 @@ func ReadACL(path string) (grants []Grant, ok bool) {
 	return ParseACL(acl[:n]), true
 }
 
-// ParseACL decodes a version (4 bytes) followed by entries of a tag (2 bytes), permissions (2 bytes) and an ID (4 bytes).
+// ParseACL decodes a version (4 bytes) followed by entries of a tag (2 bytes), permissions (2 bytes) and an ID
+// (4 bytes).
 func ParseACL(acl []byte) (grants []Grant) {
 	mask := uint16(0o7)
 	for b := acl[min(4, len(acl)):]; len(b) >= 8; b = b[8:] {

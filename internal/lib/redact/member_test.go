@@ -41,7 +41,9 @@ func TestAKeyIsFoundAfterAnEscapedLineBreak(t *testing.T) {
 func TestAKeyIsFoundAfterAnyEscapeSequence(t *testing.T) {
 	key := "5K" + strings.Repeat("a", 49)
 	password := "PW5" + strings.Repeat("a", 50)
-	for _, before := range []string{"\x1b[31m", "\x1b[0;1m", "\x1b[2K", `\u001b[31m`, "KEY%3A", "%22", "%253A", `\u003d`, `\x3d`} {
+	for _, before := range []string{
+		"\x1b[31m", "\x1b[0;1m", "\x1b[2K", `\u001b[31m`, "KEY%3A", "%22", "%253A", `\u003d`, `\x3d`,
+	} {
 		for name, hide := range map[string]func(string) string{"Text": Text, "Output": Output, "NodeLine": NodeLine} {
 			if got, want := hide(before+key), before+Hidden; got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)

@@ -102,7 +102,8 @@ func (d document) characterError(offset int) *Error {
 func (d document) errorAt(offset int, cause string) *Error {
 	before := d.parsable[:offset]
 	lineStart := bytes.LastIndexByte(before, '\n') + 1
-	return &Error{Line: 1 + bytes.Count(before, []byte("\n")), Column: 1 + utf8.RuneCount(before[lineStart:]), Cause: cause}
+	line := 1 + bytes.Count(before, []byte("\n"))
+	return &Error{Line: line, Column: 1 + utf8.RuneCount(before[lineStart:]), Cause: cause}
 }
 
 // ResemblesKey reports whether text has a word that may be a private key, even a damaged one.

@@ -108,7 +108,7 @@ func (e *exam) ownChainID(ctx context.Context) (chainID, error) {
 		return chainID{"the node", info.ChainID}, err
 	}
 	if e.origin.Genesis == "" || e.originErr != nil || !e.dryRunPassed {
-		return chainID{}, nil
+		return chainID{}, nil //nolint:nilerr // the check of the node's origin reports it
 	}
 	info, err := e.tryGenesis(ctx)
 	if errors.Is(err, node.ErrTrial) {

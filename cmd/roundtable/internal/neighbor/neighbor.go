@@ -40,8 +40,9 @@ func Find(root, home string) ([]Neighbor, error) {
 		if info, err := os.Stat(other.Home); err == nil {
 			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
 		}
-		environ, _ := instance.Environment(root, other.Home)                                  // only root may be able to read it
-		n.Config, n.Err = config.Load(filepath.Join(other.Home, "config.toml"), environ, nil) // invalid configs have ports too
+		environ, _ := instance.Environment(root, other.Home) // only root may be able to read it
+		// Invalid configurations have ports too.
+		n.Config, n.Err = config.Load(filepath.Join(other.Home, "config.toml"), environ, nil)
 		if n.Config != nil {
 			n.folders = chainFolders(n.Config)
 		}

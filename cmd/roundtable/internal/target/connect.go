@@ -44,7 +44,8 @@ func (p Profile) Connect(cfg client.Config, stdin io.Reader, now func() time.Tim
 	}
 	cfg.Token = textfile.CleanIfPasted(string(token))
 	if err := textfile.CheckASCII(cfg.Token); err != nil {
-		return nil, exit.Usagef("a token starts with rt1_ and has only letters, digits and _", "the token is malformed: %v", err)
+		return nil, exit.Usagef("a token starts with rt1_ and has only letters, digits and _",
+			"the token is malformed: %v", err)
 	}
 	for _, server := range p.Servers {
 		if err := textfile.CheckLocation(server); err != nil {

@@ -124,7 +124,8 @@ func readBundle(c *config.Config, r io.Reader) (*bundle, error) {
 		return nil, err
 	}
 	if len(text) > maxExport {
-		return nil, hint.New(fmt.Sprintf("the input is larger than %d MiB, the limit for an export", maxExport>>20), retryHint)
+		return nil, hint.New(fmt.Sprintf("the input is larger than %d MiB, the limit for an export", maxExport>>20),
+			retryHint)
 	}
 	text, err = textfile.DecodeTidy(text)
 	if err != nil {

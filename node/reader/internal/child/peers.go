@@ -82,12 +82,15 @@ func (c *child) fill(ctx context.Context, peer, address string, gap archive.Rang
 	return nil
 }
 
-// fillBackward fetches the end of a gap whose first block a reader has not sent. Nothing tells where that reader's blocks
-// begin, so it follows the parents of the gap's last block until one is missing. It fails only if it cannot keep a block.
+// fillBackward fetches the end of a gap whose first block a reader has not sent. Nothing tells where that reader's
+// blocks begin, so it follows the parents of the gap's last block until one is missing. It fails only if it cannot keep
+// a block.
 func (c *child) fillBackward(ctx context.Context, client *firehose.Client, gap archive.Range) error {
 	var b *block.Block
-	for last := range client.Final(ctx, gap.Last, gap.Last) {
-		b = last
+	for last, err := range client.Final(ctx, gap.Last, gap.Last) {
+		if err == nil { // the caller reports why the gap remains
+			b = last
+		}
 	}
 	for b != nil {
 		if err := c.keep(ctx, b); err != nil || b.Number() == gap.First {

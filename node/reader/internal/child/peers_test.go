@@ -24,6 +24,8 @@ func TestAReaderThatBeginsInAGapSuppliesItsEnd(t *testing.T) {
 
 	a.job.Peers = map[string]string{"b": later.address()}
 	p.send(a.job)
-	p.await("a shorter gap", func(s wire.Reader) bool { return len(s.Gaps) == 1 && s.Gaps[0].To == 89 && s.FillError != "" })
+	p.await("a shorter gap", func(s wire.Reader) bool {
+		return len(s.Gaps) == 1 && s.Gaps[0].To == 89 && s.FillError != ""
+	})
 	expectServed(t, p.client(firehose.ClientConfig{TLS: trusting(ca), Token: secret}), 90, 300)
 }
