@@ -55,7 +55,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 // withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The
 // members' key files then differ until the other members get those keys too.
 func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) ([]byte, error) {
-	old, err := fields.ReadSecret(oldFile)
+	old, err := fields.ReadTidySecret(oldFile)
 	if err != nil && redact.CheckPath(oldFile) == nil && p.hasBackups(repository) {
 		return nil, hint.With(fmt.Errorf("the backups in %s may need this host's key: %w", repository, err),
 			"make the file readable, or move it away if no backup needs it")

@@ -82,11 +82,17 @@ func (f Field) canonical() (string, error) {
 	return fmt.Sprint(f.Value), nil
 }
 
-// ReadSecret returns the sorted lines of a key or URL file, without comments or surrounding space.
-func ReadSecret(path string) (string, error) {
+// ReadSecret returns the sorted lines of a key or URL file, without comments or surrounding space. Members of
+// different releases compare digests of the result, so pasted characters must keep counting.
+func ReadSecret(path string) (string, error) { return readLines(path, textfile.Decode) }
+
+// ReadTidySecret is like ReadSecret, but returns the lines as a parser of keys sees them.
+func ReadTidySecret(path string) (string, error) { return readLines(path, textfile.DecodeTidy) }
+
+func readLines(path string, decode func([]byte) ([]byte, error)) (string, error) {
 	text, err := readStart(path)
 	if err == nil {
-		text, err = textfile.DecodeTidy(text)
+		text, err = decode(text)
 	}
 	var lines []string
 	for line := range strings.Lines(string(text)) {

@@ -61,3 +61,11 @@ func TestWhatCountsAsADifference(t *testing.T) {
 		}
 	}
 }
+
+func TestPastedCharactersKeepTheDigestThatReleasesGaveThem(t *testing.T) {
+	const text = "A=\u00a0secret\n\ufeffB=other"
+	got, err := ReadSecret(files.Write(t, filepath.Join(t.TempDir(), "file"), text))
+	if err != nil || got != text {
+		t.Errorf("got %q and %v, want %q", got, err, text)
+	}
+}
