@@ -14,16 +14,16 @@ func HasLog(dir string) bool {
 	return err == nil
 }
 
-// StoredSettings returns the cluster's settings according to a raft folder that no manager has open. The name is "" if
-// the member has not joined a cluster.
-func StoredSettings(dir string) (fsm.Cluster, error) {
+// StoredState returns the state in a raft folder that no manager has open. The cluster's name is "" if the member has
+// not joined one.
+func StoredState(dir string) (*fsm.State, error) {
 	stores, err := fileStores(dir, raftLogger(quiet), false)
 	if err != nil {
-		return fsm.Cluster{}, err
+		return nil, err
 	}
 	folder := &Recovery{dir: dir, stores: stores}
 	if err := errors.Join(folder.read(), folder.Close()); err != nil {
-		return fsm.Cluster{}, err
+		return nil, err
 	}
-	return folder.found.State.Cluster, nil
+	return folder.found.State, nil
 }

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"roundtable/config"
 	"roundtable/internal/feature/keeper"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/stuck"
 	"roundtable/logkey"
 )
 
@@ -51,10 +49,9 @@ var checks = []struct {
 	{(*preflight).checkAddresses, triedAtStart},
 	{(*preflight).checkSigner, stopsStart},
 	{(*preflight).checkFinalizerKey, stopsStart},
-	{(*preflight).checkLastResortKey, triedAtStart},
 	{(*preflight).checkTLS, stopsStart},
 	{(*preflight).checkReaderCertificate, triedAtStart},
-	{(*preflight).checkNamedFiles, triedAtStart},
+	{(*preflight).checkOptionalFiles, triedAtStart},
 	{(*preflight).checkNode, triedAtStart},
 }
 
@@ -124,6 +121,9 @@ func (m *manager) checkConfig(ctx context.Context) error {
 		case triedAtStart:
 		}
 	}
+	for _, doubt := range p.Doubts {
+		m.log.Warn("a setting may not do what you intend", logkey.Err, doubt, "hint", doubt.Hint)
+	}
 	m.clusterName = p.clusterName()
 	m.startRecord = p.nextRecord()
 	if m.isolationErr != nil { // the raft folder is left alone
@@ -138,7 +138,7 @@ func (m *manager) checkConfig(ctx context.Context) error {
 // checkChange returns the problems for which a running manager refuses a changed config.toml.
 func (m *manager) checkChange(c *config.Config) error {
 	state, _ := m.cluster.View()
-	stored := storedFacts{member: m.cfg.Manager.ID, cluster: state.Cluster}
+	stored := storedFacts{member: m.cfg.Manager.ID, cluster: state.Cluster, lastName: m.clusterName}
 	return errors.Join(stored.check(c, m.startRecord.Founding), c.Ineffective())
 }
 
@@ -158,16 +158,6 @@ func (p *preflight) checkHome(context.Context) error {
 		return nil
 	}
 	return p.problem("manager.home", CheckRaftFolder(c), "check the permissions of "+c.RaftDir())
-}
-
-// checkNamedFiles checks the files of backups and notifications. A network share that does not answer is no fault of
-// the configuration, so it does not hold up a reload.
-func (p *preflight) checkNamedFiles(context.Context) error {
-	found := config.Problems(errors.Join(p.cfg.Missing(), p.cfg.CheckReceivers()))
-	if p.occasion == AtReload {
-		found = slices.DeleteFunc(found, func(problem *config.Problem) bool { return problem.Hint == stuck.Hint })
-	}
-	return joinProblems(found)
 }
 
 // problem blames a key for an error; nil stays nil. advice is used if the error has no hint.

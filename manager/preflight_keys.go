@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/lib/redact"
 	"roundtable/manager/localnode"
-	"roundtable/node/gate"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -30,18 +28,6 @@ func (p *preflight) checkSigner(context.Context) error {
 func (p *preflight) checkFinalizerKey(context.Context) error {
 	_, err := localnode.OpenFinalizer(p.cfg.Finalizer, nil)
 	return p.problem("finalizer.key_file", err, installKeyAdvice)
-}
-
-func (p *preflight) checkLastResortKey(context.Context) error {
-	l := p.cfg.LastResort
-	if l.MissedRounds == 0 {
-		return nil
-	}
-	err := redact.CheckPath(l.KeyFile)
-	if err == nil {
-		_, err = gate.ReadKeys(l.KeyFile)
-	}
-	return p.problem("last_resort.key_file", err, installKeyAdvice)
 }
 
 func (p *preflight) checkTLS(context.Context) error {

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
 	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/config"
 	"roundtable/durable"
@@ -30,6 +32,8 @@ const startRecordFile = "started.json"
 type startRecord struct {
 	Founding *foundingKeys     `json:"founding,omitempty"` // the last values that agreed with the home; nil if none did
 	Listen   map[string]string `json:"listen"`             // see listenAddresses
+	Files    map[string]string `json:"files"`              // see optionalFiles
+	Name     string            `json:"name"`               // see clusterName
 }
 
 // foundingKeys are the keys of config.toml that count only at founding or joining.
@@ -72,9 +76,11 @@ func hasStarted(c *config.Config) bool { return cluster.HasLog(c.RaftDir()) }
 
 // storedFacts are what a home knows about itself. Empty values are unknown.
 type storedFacts struct {
-	member  string
-	cluster fsm.Cluster
-	agrees  bool // the configuration is known not to contradict them
+	member   string
+	cluster  fsm.Cluster
+	started  time.Time // of the member's last manager
+	lastName string    // under which that manager gossiped
+	agrees   bool      // the configuration is known not to contradict them
 }
 
 // checkStored refuses the founding keys that contradict the home.
@@ -90,7 +96,7 @@ func (p *preflight) checkStored(ctx context.Context) error {
 	if p.running {
 		p.stored, readErr = askManager(ctx, p.cfg)
 	} else {
-		p.stored.cluster, readErr = cluster.StoredSettings(p.cfg.RaftDir())
+		p.stored, readErr = readRaftFolder(p.cfg)
 	}
 	if readErr != nil {
 		p.NotChecked = append(p.NotChecked, fmt.Sprintf("whether [cluster] and [lease] agree with the cluster (%v)", readErr))
@@ -101,9 +107,38 @@ func (p *preflight) checkStored(ctx context.Context) error {
 	if !p.cfg.Plain() {
 		p.stored.member = "" // checkTLS compares the ID with the certificate
 	}
+	p.stored.lastName = p.lastName()
 	err := p.stored.check(p.cfg, before)
 	p.stored.agrees = readErr == nil && err == nil
+	if name := p.stored.cluster.Name; p.stored.agrees && name != "" && name != p.cfg.Cluster.Name {
+		p.stored.agrees = false
+		p.Doubts = append(p.Doubts, &config.Problem{
+			File: p.cfg.File(), Key: "cluster.name",
+			Message: fmt.Sprintf("the cluster's name is %q, so this member hears only those that have the same edit", name),
+			Hint:    fmt.Sprintf("write name = %q; if all members have the edit, do that while all are stopped", name),
+		})
+	}
 	return err
+}
+
+// lastName returns the name under which the home last gossiped; "" if unknown. Earlier releases kept no record, and
+// used the file's name. A cluster in which all members have edited it works, and must not be split by an upgrade.
+func (p *preflight) lastName() string {
+	if p.last != nil {
+		return p.last.Name
+	}
+	if info, err := os.Stat(p.cfg.File()); err == nil && info.ModTime().Before(p.stored.started) {
+		return p.cfg.Cluster.Name
+	}
+	return ""
+}
+
+func readRaftFolder(c *config.Config) (storedFacts, error) {
+	state, err := cluster.StoredState(c.RaftDir())
+	if err != nil {
+		return storedFacts{}, err
+	}
+	return storedFacts{cluster: state.Cluster, started: time.UnixMilli(state.Members[c.Manager.ID].Started)}, nil
 }
 
 func (p *preflight) lastFoundingKeys() *foundingKeys {
@@ -130,6 +165,7 @@ func askManager(ctx context.Context, c *config.Config) (facts storedFacts, err e
 		return facts, err
 	}
 	facts.member = overview.Member
+	facts.started = startInCompany(overview)
 	settings, err := cl.Settings(ctx)
 	if err != nil {
 		return facts, err
@@ -138,6 +174,17 @@ func askManager(ctx context.Context, c *config.Config) (facts storedFacts, err e
 		Name: settings.Cluster, NoProducer: overview.NoProducer, Slots: settings.Slots, FixedLease: settings.FixedLease,
 	}
 	return facts, nil
+}
+
+// startInCompany returns when the answering manager started. It is zero if that manager hears no other, since its name
+// is then not worth keeping.
+func startInCompany(o wire.Overview) (started time.Time) {
+	self := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == o.Member })
+	hearsAnother := slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.Alive && m.ID != o.Member })
+	if self >= 0 && hearsAnother {
+		started, _ = time.Parse(time.RFC3339, o.Members[self].Started) // zero if it is unknown
+	}
+	return started
 }
 
 // check returns the keys of c that contradict the facts. before has the file's earlier values, and may be nil.
@@ -154,9 +201,9 @@ func (s storedFacts) check(c *config.Config, before *foundingKeys) error {
 		found = append(found, &config.Problem{File: c.File(), Key: key, Value: fmt.Sprintf("%#v", value), Message: message, Hint: advice})
 	}
 	now := foundingKeysOf(c)
-	if now.Cluster != stored.Name {
+	if now.Cluster != stored.Name && now.Cluster != s.lastName {
 		refuse("cluster.name", now.Cluster, fmt.Sprintf("this home belongs to cluster %q, and a cluster cannot be renamed", stored.Name),
-			"write name = "+strconv.Quote(stored.Name))
+			"write name = "+strconv.Quote(cmp.Or(s.lastName, stored.Name)))
 	}
 	if now.NoProducer != stored.NoProducer {
 		refuse("cluster.no_producer", now.NoProducer, "whether a cluster produces is decided when it is founded",
@@ -188,13 +235,19 @@ func anotherMembersHome(c *config.Config, member string) error {
 	}
 }
 
-// clusterName returns the name under which this member gossips. Members ignore other names, so the stored one wins over
-// an edit.
-func (p *preflight) clusterName() string { return cmp.Or(p.stored.cluster.Name, p.cfg.Cluster.Name) }
+// clusterName returns the name under which this member gossips. Members ignore other names, so an edit counts only if
+// it restores the stored name.
+func (p *preflight) clusterName() string {
+	name := p.cfg.Cluster.Name
+	if p.stored.agrees || name == p.stored.cluster.Name {
+		return name
+	}
+	return cmp.Or(p.stored.lastName, p.stored.cluster.Name, name)
+}
 
 // nextRecord returns the record of this start. A refused edit stays out of it, and so remains an edit.
 func (p *preflight) nextRecord() startRecord {
-	record := startRecord{Founding: p.lastFoundingKeys(), Listen: listenAddresses(p.cfg)}
+	record := startRecord{Founding: p.lastFoundingKeys(), Listen: listenAddresses(p.cfg), Files: optionalFiles(p.cfg), Name: p.clusterName()}
 	if p.stored.agrees {
 		record.Founding = new(foundingKeysOf(p.cfg))
 	}

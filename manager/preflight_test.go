@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/test/files"
 )
 
 func refusedKeys(err error) (keys []string) {
@@ -113,6 +115,93 @@ func TestARenamedHomeIsRefusedAndStillStarts(t *testing.T) {
 		expect("after a start with the edit", &renamed, "cluster.name")
 		expect("with the edit undone", conf, "")
 	})
+}
+
+func TestANameThatAnEarlierReleaseRanWithIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a real server")
+	}
+	conf := witnessConfig(t)
+	if err := PermitFounding(conf.Manager.Home); err != nil {
+		t.Fatal(err)
+	}
+	file := files.Write(t, filepath.Join(conf.Manager.Home, "config.toml"), "")
+	renamed, err := config.Parse(file, nil, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	renamed.Sandbox, renamed.Manager, renamed.Cluster = true, conf.Manager, conf.Cluster
+	renamed.Cluster.Name = "other"
+	runUntilFounded(t, conf, func(m *manager) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for recorded := false; !recorded && clock.Sleep(ctx, 20*time.Millisecond) == nil; {
+			state, _ := m.cluster.View()
+			_, recorded = state.Members[conf.Manager.ID]
+		}
+	})
+	if err := os.Remove(filepath.Join(conf.RaftDir(), startRecordFile)); err != nil {
+		t.Fatal(err)
+	}
+	expect := func(when, refused string, doubts int) {
+		t.Helper()
+		findings, err := Preflight(t.Context(), renamed, AtConfigCheck, time.Now())
+		if got := strings.Join(refusedKeys(err), " "); got != refused || len(findings.Doubts) != doubts {
+			t.Errorf("%s: got %v and %v, want a refusal of %q and %d doubts", when, err, findings.Doubts, refused, doubts)
+		}
+	}
+	editAt := func(at time.Time) {
+		t.Helper()
+		if err := os.Chtimes(file, at, at); err != nil {
+			t.Fatal(err)
+		}
+	}
+	editAt(time.Now())
+	expect("edited since the last start", "cluster.name", 0)
+	editAt(time.Now().Add(-time.Hour))
+	expect("edited before the last start", "", 1)
+	runUntilFounded(t, renamed, func(m *manager) {
+		if m.clusterName != "other" {
+			t.Errorf("it gossips as %q, want the name that it ran with", m.clusterName)
+		}
+	})
+	editAt(time.Now())
+	expect("after an edit of another key", "", 1)
+	renamed.Cluster.Name = "third"
+	expect("renamed again", "cluster.name", 0)
+}
+
+func TestTheStartOfAManagerThatHearsNobodyDoesNotCount(t *testing.T) {
+	at := time.UnixMilli(1_700_000_000_123)
+	o := wire.Overview{Member: "a", Members: []wire.Member{{ID: "b"}, {ID: "a", Alive: true, Started: wire.FormatTime(at)}}}
+	if got := startInCompany(o); !got.IsZero() {
+		t.Errorf("alone: got %v, want none", got)
+	}
+	o.Members[0].Alive = true
+	if got := startInCompany(o); !got.Equal(at) {
+		t.Errorf("got %v, want %v", got, at)
+	}
+}
+
+func TestAReloadRefusesOnlyAMissingFileThatIsNewlyNamed(t *testing.T) {
+	conf := config.Default()
+	conf.Backup.PreHook = filepath.Join(t.TempDir(), "hook")
+	before := &startRecord{Files: optionalFiles(conf)}
+	conf.Notify.WebhookFile = filepath.Join(t.TempDir(), "webhook")
+	for name, c := range map[string]struct {
+		occasion Occasion
+		last     *startRecord
+		refused  []string
+	}{
+		"config check":         {AtConfigCheck, before, []string{"backup.pre_hook", "notify.webhook_file"}},
+		"a reload":             {AtReload, before, []string{"notify.webhook_file"}},
+		"an upgrade by reload": {AtReload, nil, nil},
+	} {
+		p := preflight{cfg: conf, occasion: c.occasion, last: c.last}
+		if got := slices.Compact(refusedKeys(p.checkOptionalFiles(t.Context()))); !slices.Equal(got, c.refused) {
+			t.Errorf("%s: got refusals of %q, want %q", name, got, c.refused)
+		}
+	}
 }
 
 func TestASettingFromTheStartDoesNotBlockLiveChanges(t *testing.T) {
