@@ -39,7 +39,7 @@ func Value(text string) (any, error) {
 
 // Parsable returns a copy of text that the TOML library can parse, with each byte at its old offset. The library
 // refuses a line that ends with CR alone, which becomes LF, and a byte that is not UTF-8 even in a comment, which
-// becomes "?".
+// becomes "?". Use it only to find positions, or on a document that Unmarshal has accepted.
 func Parsable(text []byte) []byte {
 	parsable := bytes.Clone(text)
 	for offset, r := range string(text) {
