@@ -28,6 +28,8 @@ import (
 const (
 	// Magic is the first four bytes of a chain snapshot.
 	Magic = "\x50\x05\x51\x30"
+	// standInMagic begins the chain snapshots that sandboxes of early releases have stored. The stand-in reads them.
+	standInMagic = `{"magic":"SIMSNAP1"`
 
 	maxMemory = 1 << 31 // for one layer: enough for zstd --long=31
 	minMemory = 8 << 20 // enough for the default levels of zstd and xz
@@ -77,9 +79,13 @@ func decompress(r io.Reader, memory int64) (File, error) {
 	return File{plain, bytes.Clone(head), memory}, nil
 }
 
+func hasMagic(head []byte) bool {
+	return bytes.HasPrefix(head, []byte(Magic)) || bytes.HasPrefix(head, []byte(standInMagic))
+}
+
 // CheckFormat returns an error that says what a file is, unless it is a chain snapshot, a .tar or compressed.
 func CheckFormat(head []byte) error {
-	if bytes.HasPrefix(head, []byte(Magic)) || inflate.Format(head) != "" {
+	if hasMagic(head) || inflate.Format(head) != "" {
 		return nil
 	}
 	isBinary := bytes.ContainsFunc(head, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
@@ -216,9 +222,9 @@ func Readable(path string) bool {
 		return false
 	}
 	defer f.Close()
-	head := make([]byte, len(Magic))
-	_, err = io.ReadFull(f, head)
-	return err == nil && string(head) == Magic
+	head := make([]byte, headSize)
+	n, _ := io.ReadFull(f, head) // the file may be shorter
+	return hasMagic(head[:n])
 }
 
 // ErrIncomplete is returned by Verify for a truncated or damaged chain snapshot, such as an unfinished copy.
@@ -276,14 +282,14 @@ func Check(path string) error {
 		return err
 	}
 	defer f.Close()
-	header := make([]byte, len(knownHeader))
-	_, err = f.ReadAt(header, 0)
+	head := make([]byte, headSize)
+	n, err := f.ReadAt(head, 0)
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return err
-	case err != nil || !bytes.HasPrefix(header, []byte(Magic)):
+	case n < len(knownHeader) || !hasMagic(head):
 		return ErrNotASnapshot
-	case string(header) != knownHeader:
+	case !bytes.HasPrefix(head, []byte(knownHeader)):
 		return nil
 	}
 	err = Verify(path)
