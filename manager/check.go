@@ -117,6 +117,10 @@ func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKey
 			v.setError(sender.Check(ctx, job.Spec))
 		}
 		all = append(all, v)
+		if flaw := job.Flaw; flaw != nil {
+			warning := flaw.Message() + "; the file is refused unless the job already has this schedule"
+			all = append(all, Verdict{Subject: flaw.File, Warning: warning, Hint: flaw.Hint})
+		}
 	}
 	return all
 }

@@ -41,6 +41,7 @@ type crontab struct {
 	matches   [len(cronFields)]func(time.Time) bool
 	eitherDay bool // both day fields are restricted, so either may match
 	everyHour bool
+	flaw      error // it has a day out of range, which only a stored expression may
 }
 
 // parseCron reads an expression as cron(8) does. Fields with nonstandard syntax, such as L for the last day of the
@@ -58,7 +59,11 @@ func parseCron(expr string) (crontab, error) {
 		}
 		matches, ok := parseNonstandard(i, text)
 		if !ok {
-			return c, fmt.Errorf("cron %q has an invalid field: %q", expr, text)
+			c.flaw = fmt.Errorf("cron %q has an invalid field: %q", expr, text)
+			matches, ok = parseStoredDays(i, text)
+		}
+		if !ok {
+			return c, c.flaw
 		}
 		c.matches[i] = matches
 	}
@@ -106,7 +111,8 @@ func (f cronField) parse(list string) (set uint64, ok bool) {
 		if stepped {
 			step, _ = strconv.Atoi(stepText) // 0 if it is not a number
 		}
-		if first < f.low || last > f.high || first > last || step < 1 {
+		isFromZero := first == 0 && stepped && !ranged // as a day or a month, 0/3 means the multiples of 3
+		if (first < f.low && !isFromZero) || last > f.high || first > last || step < 1 {
 			return 0, false
 		}
 		for v := first; v <= last; v += min(step, f.high+1) {

@@ -69,6 +69,7 @@ func TestWhatOnlyACrontabSays(t *testing.T) {
 		"0 9 1,15 * 5": "0 9 1,15 * 5", "0 9 1-9/2 * mon": "0 9 1-9/2 * mon", "0 9 1-31 * 1": "0 9 * * *",
 		"@daily": "@daily", "@midnight": "@midnight", "@hourly": "@hourly", "@weekly": "@weekly", "@monthly": "@monthly",
 		"@yearly": "@yearly", "@annually": "@annually", "0 9 ? * 1": "0 9 * * 1",
+		"0 9 0/2 * *": "0 9 2/2 * *", "0 9 1 0/3 *": "0 9 1 3/3 *",
 	} {
 		expectSame(t, expr, same)
 	}
@@ -106,6 +107,21 @@ func TestATimeOfDayThatNeverComesIsRefusedWithoutASearch(t *testing.T) {
 	for expr, want := range map[string]bool{"60/5 * * * *": false, "0 24/2 * * *": false, "? ? * * *": true} {
 		if _, err := parseCron(expr); (err == nil) != want {
 			t.Errorf("%q: got %v, want valid = %t", expr, err, want)
+		}
+	}
+}
+
+func TestADayOutOfRangeIsRefusedButStaysDue(t *testing.T) {
+	for expr, want := range map[string]string{
+		"0 0 32W * *": "2027-01-29", "0 0 0W * *": "2027-02-01", "0 0 15W,40W * *": "2027-01-15",
+		"0 0 * * 8L": "2027-01-25", "0 0 * * 1#1,1#6": "2027-01-04", "0 0 15 * mon#6": "2027-01-15",
+	} {
+		got, err := Cron(expr, time.UTC, time.Date(2027, 1, 3, 12, 0, 0, 0, time.UTC))
+		if err != nil || got.Format(time.DateOnly) != want {
+			t.Errorf("%q: got %s and %v, want %s", expr, got, err, want)
+		}
+		if CheckCron(expr) == nil {
+			t.Errorf("%q: got no error, want a new definition to be refused", expr)
 		}
 	}
 }

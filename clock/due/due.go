@@ -3,6 +3,7 @@
 package due
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -55,7 +56,7 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 		}
 		wall, ok := table.next(earliest.UTC())
 		if !ok {
-			return time.Time{}, fmt.Errorf("cron %q is never due", expr)
+			return time.Time{}, cmp.Or(table.flaw, fmt.Errorf("cron %q is never due", expr))
 		}
 		switch at := wall.Add(-offset); {
 		case at.Before(from):

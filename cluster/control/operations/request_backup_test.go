@@ -109,6 +109,9 @@ func TestPutPlan(t *testing.T) {
 	if _, err := put(fsm.Plan{Cron: "0 0 31 2 *"}); !errors.Is(err, fsm.ErrPlan) {
 		t.Errorf("never: %v", err)
 	}
+	if _, err := put(fsm.Plan{Cron: "0 0 32W * *"}); !errors.Is(err, fsm.ErrPlan) {
+		t.Errorf("a day out of range: %v", err)
+	}
 	if _, err := m.SetPlan(t.Context(), "p", true, ""); err != nil || !m.group.State.Plans["p"].Disabled {
 		t.Errorf("switched off: %v", err)
 	}

@@ -54,10 +54,10 @@ func TestAStoredJitterNeverReachesTheNextCronRun(t *testing.T) {
 	}
 }
 
-func TestAStoredCronWithADayOutOfRangeIsStuckWithTheCause(t *testing.T) {
+func TestAStoredCronThatIsNeverDueIsStuckWithTheCause(t *testing.T) {
 	const due = 1_800_000_000_000
 	l := &planner{at: time.UnixMilli(due)}
-	for _, cron := range []string{"0 0 15W,32W * *", "0 0 * * 8L", "0 0 * * 1#1,1#6"} {
+	for _, cron := range []string{"0 0 40W * *", "0 0 * * 1#6"} {
 		d := l.fireWhenDue(fsm.Job{Spec: fsm.JobSpec{When: fsm.JobSchedule{Cron: cron}}, Due: due})
 		if !d.stuck || !strings.Contains(d.waitReason, "invalid field") {
 			t.Errorf("%s: got %+v, want it stuck with the cause", cron, d)

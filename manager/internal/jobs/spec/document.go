@@ -21,6 +21,7 @@ type document struct {
 	text   []byte
 	values map[string]any
 	err    *Error
+	flaw   *Error // see Job.Flaw
 }
 
 var privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|PRIVATE KEY-----|` + redact.WIF)
@@ -52,7 +53,20 @@ func decode(id string, text []byte) (*document, *Error) {
 // fail records a problem with a key, unless one is already recorded.
 func (d *document) fail(key string, repeat int, hint, cause string) {
 	if d.err == nil {
-		d.err = &Error{File: d.file, Line: d.line(key, repeat), Key: tomlfile.Printable(key), Cause: tomlfile.Printable(cause), Hint: hint}
+		d.err = d.newError(key, repeat, hint, cause)
+	}
+}
+
+// tolerate records a problem that refuses only a new schedule.
+func (d *document) tolerate(key, hint, cause string) {
+	if d.flaw == nil {
+		d.flaw = d.newError(key, 0, hint, cause)
+	}
+}
+
+func (d *document) newError(key string, repeat int, hint, cause string) *Error {
+	return &Error{
+		File: d.file, Line: d.line(key, repeat), Key: tomlfile.Printable(key), Cause: tomlfile.Printable(cause), Hint: hint,
 	}
 }
 

@@ -604,3 +604,32 @@ func TestRefusedFilesBeyondTheListAreCounted(t *testing.T) {
 		a.expectFaults("a", "b", "c", "d", "e", "f", "g", "h.toml: (and 2 more, see: roundtable logs a) line 1")
 	})
 }
+
+func TestAScheduleIsRefusedOnlyIfItIsNew(t *testing.T) {
+	for text, want := range map[string]string{
+		"cron = \"*/5 * * * *\"\njitter = \"1h\"" + report: "job.toml: line 2: jitter: must be shorter",
+		`cron = "0 0 32W * *"` + report:                    "job.toml: line 1: cron: ",
+	} {
+		inGroup(t, func(g *group, a, b *member) {
+			a.write("job.toml", text)
+			g.settle()
+			a.expectFaults(want)
+			if _, err := ParseRequest("job", []byte(strings.Replace(text, report, worker, 1))); err == nil {
+				t.Errorf("%q: got no error, want the API to refuse it", text)
+			}
+
+			stored, _ := a.files.Lookup("job") // as an earlier release has proposed it
+			file := &fsm.JobFile{Digest: stored.Digest, Modified: time.Now().UnixMilli()}
+			_, err := a.Propose(t.Context(), fsm.PutJob{Spec: stored.Spec, File: file, Due: time.Now().UnixMilli()}, "")
+			g.must(err)
+			a.stop()
+			a.start()
+			b.write("job.toml", text)
+			g.settle()
+			for _, m := range []*member{a, b} {
+				m.expectFaults()
+				m.expectRuns("job", 0)
+			}
+		})
+	}
+}

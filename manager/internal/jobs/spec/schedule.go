@@ -47,8 +47,11 @@ func readSchedule(root table, s *fsm.JobSpec) {
 			root.refuse("only applies to a time-based or block-based schedule", "jitter")
 		}
 	}
-	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) || jitter.TooLongForCron(s.Jitter, s.When.Cron) {
+	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) {
 		root.fail("jitter", "lower it", jitter.Rule)
+	}
+	if jitter.TooLongForCron(s.Jitter, s.When.Cron) {
+		root.doc.tolerate("jitter", "lower it", jitter.Rule)
 	}
 }
 
@@ -57,8 +60,12 @@ func readCron(root table) string {
 	if cron == "" {
 		return ""
 	}
+	const example = `for example: "30 4 * * *" for 04:30 every day`
 	if _, err := due.Cron(cron, time.UTC, time.Now()); err != nil {
-		root.fail("cron", `for example: "30 4 * * *" for 04:30 every day`, "%v", err)
+		root.fail("cron", example, "%v", err)
+	}
+	if err := due.CheckCron(cron); err != nil {
+		root.doc.tolerate("cron", example, err.Error())
 	}
 	return cron
 }

@@ -29,6 +29,8 @@ type Job struct {
 	Command *Command // nil unless Spec.HasProgram
 	// Digest identifies the content, ignoring comments, layout, key order and the folder's path.
 	Digest string
+	// Flaw is why the schedule is refused as a new one, or nil. A job that already has it keeps running.
+	Flaw *Error
 }
 
 // Command is a job's program, given as an absolute path or as a bare name to look up in PATH.
@@ -55,11 +57,11 @@ func (c *Command) CheckConfinement(unconfined string) error {
 	return fmt.Errorf("this host cannot confine commands, and [command] lacks allow_unconfined = true: %s", unconfined)
 }
 
-// Parse parses the file for the job with the given id. The command's relative paths, and arguments such as "./feed.py",
-// are resolved against dir, the jobs folder. The error is an *Error.
+// Parse parses the file for a new job with the given id. The command's relative paths, and arguments such as
+// "./feed.py", are resolved against dir, the jobs folder. The error is an *Error.
 func Parse(id string, text []byte, dir string) (Job, error) {
 	job, err := parse(id, text, dir)
-	if err != nil {
+	if err := cmp.Or(err, job.Flaw); err != nil {
 		return Job{}, err
 	}
 	return job, nil
@@ -75,6 +77,7 @@ func parse(id string, text []byte, dir string) (Job, *Error) {
 		return Job{}, doc.err
 	}
 	job.Digest = job.digest()
+	job.Flaw = doc.flaw
 	if job.Command != nil {
 		job.Command.resolve(dir)
 	}
@@ -101,8 +104,8 @@ func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
 				"must be a plain file name in a job that is added through the API")
 		}
 	}
-	if doc.err != nil {
-		return fsm.JobSpec{}, doc.err
+	if err := cmp.Or(doc.err, doc.flaw); err != nil {
+		return fsm.JobSpec{}, err
 	}
 	return spec, nil
 }
