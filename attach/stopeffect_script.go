@@ -151,18 +151,63 @@ func (s stopScript) addKill(args []string) {
 			s.addGroup()
 		}
 	}
-	for _, c := range s.commands {
-		words := shell.Texts(c.Words)
-		if len(words) > 1 && slices.Contains([]string{"pgrep", "pidof"}, words[0]) && s.usesOutputOf(words[0]) {
-			s.addByName(words[0], words[1:])
+	for i, c := range s.commands {
+		switch program, args := programOf(c); {
+		case (program == "pgrep" || program == "pidof") && s.usesOutputOf(program):
+			s.addByName(program, args)
+		case program == "ps" && s.usesOutputOf("grep"):
+			s.addByFilters(s.commands[i+1:])
 		}
 	}
+}
+
+// programOf returns the name of a command's program and its arguments, without a leading sudo.
+func programOf(c shell.Command) (program string, args []string) {
+	words := shell.Texts(c.Words)
+	if len(words) > 0 && words[0] == "sudo" {
+		words = words[1:]
+	}
+	if len(words) == 0 {
+		return "", nil
+	}
+	return filepath.Base(words[0]), words[1:]
+}
+
+// addByFilters adds the processes that pass all the greps after a ps, as in ps aux | grep keosd | grep -v grep.
+func (s stopScript) addByFilters(following []shell.Command) {
+	var required, excluded []string
+	for _, c := range following {
+		program, args := programOf(c)
+		if program != "grep" && program != "egrep" {
+			break
+		}
+		patterns := operands(args)
+		if len(patterns) == 0 { // it is in a variable
+			return
+		}
+		if slices.Contains(args, "-v") {
+			excluded = append(excluded, patterns...)
+		} else {
+			required = append(required, strings.Join(patterns, "|"))
+		}
+	}
+	s.signal(func(task running.Task) bool {
+		matches := func(pattern string) bool {
+			found, _ := regexp.MatchString(pattern, strings.Join(task.Args, " ")) // grep refuses a bad pattern too
+			return found
+		}
+		isMissed := slices.ContainsFunc(required, func(pattern string) bool { return !matches(pattern) })
+		return len(required) > 0 && !task.IsSelf && !isMissed && !slices.ContainsFunc(excluded, matches)
+	})
 }
 
 // usesOutputOf reports whether a search may supply pids to kill, and is not only a condition to wait for.
 func (s stopScript) usesOutputOf(program string) bool {
 	return slices.ContainsFunc(s.commands, func(c shell.Command) bool {
 		words := shell.Texts(c.Words)
+		if readsLines := len(words) > 1 && words[0] == "read" && !slices.Contains(words, "-p"); readsLines {
+			return true
+		}
 		sources := shell.Texts(c.Assignments)
 		if slices.Contains(words, "kill") {
 			sources = append(sources, words...)

@@ -23,13 +23,16 @@ type Word struct {
 	From, To int    // its bytes in the parsed text
 }
 
-// Command is a program with its arguments. The redirections of a group or a loop are a Command without Words.
+// Command is a program with its arguments. The redirections of a group or a loop are a Command without Words. So are
+// the variables of a for loop, and of a declaration such as export.
 type Command struct {
 	Assignments []Word // NAME=value before the program
 	Words       []Word
 	Reads       []Word // the files of redirections
 	Writes      []Word
 	Documents   []Word // here-documents and here-strings
+
+	IsSubstituted bool // it is within $(...) or backquotes
 }
 
 // Parse reads text in Bash's dialect, which includes that of sh. An error names the line and the column.
@@ -54,13 +57,19 @@ func (s Script) String() string { return format(s.file) }
 
 // Commands returns all commands in the order of the text, also those in branches, functions and substitutions.
 func (s Script) Commands() (commands []Command) {
+	var substitutions []*syntax.CmdSubst
 	for node := range syntax.Preorder(s.file) {
-		statement, ok := node.(*syntax.Stmt)
-		if !ok {
-			continue
-		}
-		if _, isCall := statement.Cmd.(*syntax.CallExpr); isCall || len(statement.Redirs) > 0 {
-			commands = append(commands, newCommand(statement))
+		switch node := node.(type) {
+		case *syntax.CmdSubst:
+			substitutions = append(substitutions, node)
+		case *syntax.Stmt:
+			c := newCommand(node)
+			c.IsSubstituted = slices.ContainsFunc(substitutions, func(outer *syntax.CmdSubst) bool {
+				return node.Pos().After(outer.Pos()) && outer.End().After(node.Pos())
+			})
+			if len(c.Words)+len(c.Assignments)+len(node.Redirs) > 0 {
+				commands = append(commands, c)
+			}
 		}
 	}
 	return commands
@@ -99,13 +108,24 @@ func (s Script) Leading() (commands []Command) {
 }
 
 func newCommand(statement *syntax.Stmt) (c Command) {
-	if call, ok := statement.Cmd.(*syntax.CallExpr); ok {
-		for _, assignment := range call.Assigns {
-			c.Assignments = append(c.Assignments, newAssignment(assignment))
-		}
-		for _, word := range call.Args {
+	var assignments []*syntax.Assign
+	switch cmd := statement.Cmd.(type) {
+	case *syntax.CallExpr:
+		assignments = cmd.Assigns
+		for _, word := range cmd.Args {
 			c.Words = append(c.Words, newWord(word))
 		}
+	case *syntax.DeclClause:
+		assignments = cmd.Args
+	case *syntax.ForClause:
+		if loop, ok := cmd.Loop.(*syntax.WordIter); ok {
+			for _, item := range loop.Items {
+				assignments = append(assignments, &syntax.Assign{Name: loop.Name, Value: item})
+			}
+		}
+	}
+	for _, assignment := range assignments {
+		c.Assignments = append(c.Assignments, newAssignment(assignment))
 	}
 	for _, redirect := range statement.Redirs {
 		target := newWord(redirect.Word)
