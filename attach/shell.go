@@ -229,8 +229,7 @@ func (r *Record) userWritableFile(line, dir string) (string, error) {
 		used := slices.DeleteFunc(shell.Texts(c.Writes), func(file string) bool { return strings.HasPrefix(file, "/dev/") })
 		keepsUser := len(c.Assignments) > 0 || !r.switchesToUser(words)
 		if keepsUser {
-			isTool := rootTool.MatchString(strings.Join(words, " ") + " ")
-			used = append(used, executedFiles(possibleFiles(c), dir, isTool)...)
+			used = append(used, filesRunBy(c, dir)...)
 		}
 		for _, file := range used {
 			if path := nodedirs.Under(dir, file); !rootControls(path) {
@@ -252,9 +251,9 @@ func (r *Record) userWritableFile(line, dir string) (string, error) {
 	return "", nil
 }
 
-// possibleFiles returns the words and inputs of a command. Any program may run an argument as a command line, so it
-// appends the words within each.
-func possibleFiles(c shell.Command) []string {
+// filesRunBy returns the executedFiles among the words and inputs of a command. Any program may run an argument as a
+// command line, so the words within each count too. A substitution, as in sudo kill $(cat pid), is a command of its own.
+func filesRunBy(c shell.Command, dir string) (files []string) {
 	words := shell.Texts(slices.Concat(c.Words, c.Reads))
 	for _, argument := range slices.Concat(c.Words, c.Documents) {
 		script, err := shell.Parse(argument.Text)
@@ -262,12 +261,21 @@ func possibleFiles(c shell.Command) []string {
 			continue
 		}
 		for _, inner := range script.Commands() {
-			if len(inner.Words) > 0 && inner.Words[0].Text != argument.Text {
-				words = append(words, shell.Texts(slices.Concat(inner.Words, inner.Reads, inner.Writes))...)
+			innerWords := shell.Texts(slices.Concat(inner.Words, inner.Reads, inner.Writes))
+			switch {
+			case len(inner.Words) == 0, inner.Words[0].Text == argument.Text:
+			case inner.IsSubstituted:
+				files = append(files, executedFiles(innerWords, dir, hasRootTool(inner))...)
+			default:
+				words = append(words, innerWords...)
 			}
 		}
 	}
-	return words
+	return append(files, executedFiles(words, dir, hasRootTool(c))...)
+}
+
+func hasRootTool(c shell.Command) bool {
+	return rootTool.MatchString(strings.Join(shell.Texts(c.Words), " ") + " ")
 }
 
 // switchesToUser reports whether a command runs its arguments as the manager's user.

@@ -36,6 +36,7 @@ func TestWhoRunsACommand(t *testing.T) {
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o755))
 	}
+	files.Write(t, users+"/pid", "41\n")
 	const root, user, refused = "root", "user", "refused"
 	for line, want := range map[string][2]string{ // for the node, for the manager
 		"./start.sh":                               {user, user},
@@ -45,6 +46,10 @@ func TestWhoRunsACommand(t *testing.T) {
 		"env ./start.sh":                           {user, user},
 		"ROOTS/plain.sh":                           {user, root},
 		"kill $(cat pid)":                          {user, root},
+		"sudo kill $(cat pid)":                     {root, root},
+		"sudo sh -c 'kill `cat pid`'":              {root, root},
+		"sudo kill $(./start.sh)":                  {refused, refused},
+		"sudo watch 'kill $(sh start.sh)'":         {refused, refused},
 		"ROOTS/switch.sh":                          {root, root},
 		"supervisorctl start nodeos":               {root, root},
 		"runuser -u nobody ./start.sh":             {root, root},
