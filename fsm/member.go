@@ -250,7 +250,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	s.Invites = dropInvites(s.Invites, unusedInviteOf(c.ID))
 	if c.Ban {
 		s.Invites = dropInvites(s.Invites, func(n Invite) bool { return n.Member == c.ID }) // the ban supersedes its admission time
-		s.Banned = putBounded(s.Banned, c.ID, e.At, maxBanned, func(at int64) int64 { return at })
+		s.ban(c.ID, e.At)
 	}
 	s.rememberPeer(s.Members[c.ID].P2P)
 	members := make(map[string]Member, len(s.Members))

@@ -43,7 +43,7 @@ func (s *State) Recovered(r Recovery) *State {
 	}
 	for _, id := range r.Lost {
 		if s.Unconfirmed(id) { // ban it, or it could rejoin as a voter
-			next.Banned = putBounded(next.Banned, id, r.At, maxBanned, func(at int64) int64 { return at })
+			next.ban(id, r.At)
 		}
 	}
 	isRepeat := len(members) == len(s.Members) && s.Lease.Fenced()

@@ -20,7 +20,7 @@ const (
 	maxMembers    = 64
 	maxTokens     = 64
 	maxInvites    = 64
-	maxBanned     = 256
+	maxBanned     = 256 // only before version 13; see ban
 	maxText       = 400 // bytes in a history string, an operation's reason or a refusal's message
 )
 
@@ -44,7 +44,7 @@ type State struct {
 	Level   uint32            `json:"level,omitempty"`   // highest entry version in the log; 0 means 1
 	Tokens  map[string]Token  `json:"tokens,omitempty"`  // by id, bounded
 	Invites map[string]Invite `json:"invites,omitempty"` // by id, bounded
-	Banned  map[string]int64  `json:"banned,omitempty"`  // removal times (Unix ms), kept until an invite is used; bounded
+	Banned  map[string]int64  `json:"banned,omitempty"`  // removal times (Unix ms), kept until an invite is used
 	Lost    map[string]string `json:"lost,omitempty"`    // p2p addresses of members that a recovery removed, until they join again
 
 	// Entry version 3.
