@@ -124,7 +124,9 @@ func (o Operation) RevertedBy(finish FinishOperation, member string) bool {
 	}
 	blamed := r.Verdict != nil && r.Verdict.Member == member
 	undoesAll := r.Upgrade != nil && r.Upgrade.UndoAll
-	return finish.RevertRest && (blamed || undoesAll)
+	before := r.Before[member]
+	hasNoWayBack := o.Kind == KindUpgrade && before.Tag == "" && before.Runs.Tag == "" // its node could not start before
+	return finish.RevertRest && (blamed || undoesAll) && !hasNoWayBack
 }
 
 // cleanUpHomes runs after an operation. It reverts the members that RevertedBy names, and Cluster.Overlay if it

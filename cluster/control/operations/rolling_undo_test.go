@@ -39,6 +39,10 @@ func TestAnAbsentMemberIsRolledBackIfTheOutcomeSaysSo(t *testing.T) {
 		m.EntryVersion = 12
 		w.s.Members["c"] = m
 	}
+	unknownBefore := func(w *operationFixture) {
+		blame(w)
+		delete(w.op.Roll.Before, "b")
+	}
 	for name, c := range map[string]struct {
 		cause       func(*operationFixture)
 		reason, tag string
@@ -46,6 +50,7 @@ func TestAnAbsentMemberIsRolledBackIfTheOutcomeSaysSo(t *testing.T) {
 		"a crash":                       {crash, "to be rolled back when it returns: b", "v1"},
 		"a failed trial":                {blame, "to be rolled back when it returns: b", "v1"},
 		"all are rolled back":           {blameAnother, "to be rolled back when it returns: b", "v1"},
+		"an unknown previous version":   {unknownBefore, "not rolled back", "v2"},
 		"a failed trial, in version 12": {unfinalized, "not rolled back, because it is not alive: b", "v2"},
 	} {
 		t.Run(name, func(t *testing.T) {
