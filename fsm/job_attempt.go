@@ -216,7 +216,7 @@ func (c ReportAttempt) apply(s *State, e Entry) error {
 		j.State = c.State
 	}
 	if c.End == "" {
-		j.setText(c.Text)
+		s.setFiringText(j.Firing, c.Text)
 		j.advance()
 	} else {
 		if w, ok := s.Workers[a.On.Worker]; ok {
@@ -254,10 +254,10 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 	return nil
 }
 
-// setText stores a message, unless it would hide why the firing failed.
-func (j *Job) setText(text string) {
-	if text != "" && !j.Firing.Failed {
-		j.Firing.Text = jobText(text, maxJobText)
+// setFiringText stores a message, unless it would hide why the firing failed.
+func (s *State) setFiringText(f *Firing, text string) {
+	if text != "" && !f.Failed {
+		f.Text = s.jobMessage(text, maxJobText)
 	}
 }
 
@@ -282,7 +282,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	p.Attempt = nil
 	p.Ended = e.At
 	if !f.Failed && (last.Text != "" || p.Failures+p.Laters > 0) { // a retry that succeeds clears the error
-		f.Text = jobText(last.Text, maxJobText)
+		f.Text = s.jobMessage(last.Text, maxJobText)
 	}
 	switch last.End {
 	case EndFinal:

@@ -409,13 +409,13 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	r.Attempts = f.Attempts
 	r.Ended = e.At
 	r.Took = max(e.At-f.Started, 0)
-	r.Text = jobText(f.Text, maxJobText)
+	r.Text = s.jobMessage(f.Text, maxJobText)
 	if f.Attempts > 0 {
 		r.Runner = j.Runner
 	}
 	j.Results = appendBounded(j.Results, r, maxJobResults)
 	if n := len(j.Results); n > 1 {
-		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxShortText)
+		j.Results[n-2].Text = s.jobMessage(j.Results[n-2].Text, maxShortText)
 	}
 	mayRepeat := f.Trigger.MayRepeat || j.Unproven
 	// With an After schedule, the next firing retries an unsuccessful one.

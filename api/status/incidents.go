@@ -23,7 +23,8 @@ const (
 func Event(e fsm.Event) wire.Event {
 	return wire.Event{
 		Index: e.Index, At: wire.FormatMillis(e.At), Kind: e.Kind, By: e.By, Actor: e.Actor,
-		Subject: e.Subject, Text: e.Text, Since: wire.FormatMillis(e.Since), Until: wire.FormatMillis(e.Until),
+		Subject: e.Subject, Text: fsm.ShownText(e.Text),
+		Since: wire.FormatMillis(e.Since), Until: wire.FormatMillis(e.Until),
 	}
 }
 
@@ -113,9 +114,9 @@ func (i *incident) view() wire.Event {
 
 // incidentOf returns the incident that an event starts, or nil.
 func incidentOf(e fsm.Event, now int64) *incident {
-	i := &incident{Event: e, text: e.Text}
+	i := &incident{Event: e, text: fsm.ShownText(e.Text)}
 	if e.Subject != "" {
-		i.text = e.Subject + ": " + e.Text
+		i.text = e.Subject + ": " + fsm.ShownText(e.Text)
 	}
 	switch e.Kind {
 	case "lease.granted", "lease.transferred":
@@ -123,10 +124,10 @@ func incidentOf(e fsm.Event, now int64) *incident {
 		i.blameTo = e.At + blameAfterMs
 		switch d := e.Details(); {
 		case d.Cause == fsm.CauseFailover:
-			i.text = "failover from " + d.Lost + " to " + e.Subject + format.Prefixed(": ", d.Reason)
+			i.text = "failover from " + d.Lost + " to " + e.Subject + format.Prefixed(": ", fsm.ShownText(d.Reason))
 			i.lostHolder = d.Lost
 		case d.Reason != "":
-			i.text = e.Subject + " got the lease: " + d.Reason
+			i.text = e.Subject + " got the lease: " + fsm.ShownText(d.Reason)
 			i.routine = true
 		default:
 			i.text = "handoff to " + e.Subject
@@ -142,7 +143,7 @@ func incidentOf(e fsm.Event, now int64) *incident {
 		if e.Details().Operation == fsm.KindHandoff { // production did not move, and the caller got the error
 			return nil
 		}
-		i.text = e.Text
+		i.text = fsm.ShownText(e.Text)
 	default:
 		if _, isAlarm := alarmName(e); !isAlarm {
 			return nil

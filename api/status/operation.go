@@ -20,7 +20,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	end := cmp.Or(o.Ended, now)
 	view := wire.Operation{
 		ID: idText(o.ID), Kind: o.Kind, Parent: idText(o.Parent), By: o.By, Actor: o.Actor,
-		Outcome: o.Outcome, Reason: o.Reason, Step: o.Current().Name, Steps: steps(o, end),
+		Outcome: o.Outcome, Reason: fsm.ShownText(o.Reason), Step: o.Current().Name, Steps: steps(o, end),
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
 		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
 	}
@@ -36,7 +36,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	if o.Roll != nil {
 		addRoll(&view, o.Roll)
 		if o.Outcome == fsm.Done { // other outcomes keep their own reason
-			view.Reason = cmp.Or(crashText(o.Roll), o.Reason)
+			view.Reason = cmp.Or(crashText(o.Roll), view.Reason)
 		}
 	}
 	if o.Kind == fsm.KindUpgrade && failed(o) {
@@ -93,7 +93,7 @@ func addRoll(view *wire.Operation, r *fsm.Roll) {
 	view.TakeOver = r.TakeOver
 	view.Done = r.Done
 	view.Undone = r.Undone
-	view.Fault = r.Fault
+	view.Fault = fsm.ShownText(r.Fault)
 	view.Canceling = r.Cancel
 	u := r.Upgrade
 	if u == nil {
@@ -128,7 +128,8 @@ func steps(o fsm.Operation, end int64) []wire.Step {
 		}
 		for _, p := range step.Parts {
 			view.Parts = append(view.Parts, wire.Part{
-				Member: p.Member, Percent: partPercent(p), Text: p.Text, Fault: p.Fault, Ended: wire.FormatMillis(p.Ended),
+				Member: p.Member, Percent: partPercent(p), Ended: wire.FormatMillis(p.Ended),
+				Text: fsm.ShownProgress(p.Text), Fault: fsm.ShownText(p.Fault),
 			})
 		}
 		list = append(list, view)

@@ -15,7 +15,7 @@ import (
 func message(state *fsm.State, o fsm.Operation) string {
 	switch {
 	case o.Outcome != fsm.Running:
-		return string(o.Outcome) + format.Prefixed(": ", o.Reason)
+		return string(o.Outcome) + format.Prefixed(": ", fsm.ShownText(o.Reason))
 	case o.Task != nil && o.Task.Cancel:
 		return stepText(state, o) + "; canceled, it stops when the node is back"
 	case o.Rolling():
@@ -48,9 +48,10 @@ func stepText(state *fsm.State, o fsm.Operation) string {
 }
 
 func partText(p fsm.Part, withPercent bool) string {
+	p.Text = fsm.ShownProgress(p.Text)
 	switch {
 	case p.Fault != "":
-		return p.Member + " failed: " + p.Fault
+		return p.Member + " failed: " + fsm.ShownText(p.Fault)
 	case p.Ended != 0:
 		return p.Member + ": " + cmp.Or(p.Text, "done")
 	case withPercent && p.Percent > 0:
@@ -71,7 +72,7 @@ func rollText(o fsm.Operation) (text string) {
 	if r.Cancel {
 		text += "; canceled, it stops after this step"
 	}
-	return text + format.Prefixed("; because ", r.Fault)
+	return text + format.Prefixed("; because ", fsm.ShownText(r.Fault))
 }
 
 func childHandoff(state *fsm.State, parent fsm.Operation) (fsm.Operation, bool) {

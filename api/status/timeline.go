@@ -135,7 +135,7 @@ func operationText(o fsm.Operation) string {
 		text = "configuration rollout to " + strings.Join(o.Roll.Members, ", ")
 	}
 	if o.Outcome != fsm.Done {
-		text += " " + string(o.Outcome) + format.Prefixed(": ", o.Reason)
+		text += " " + string(o.Outcome) + format.Prefixed(": ", fsm.ShownText(o.Reason))
 	}
 	return text
 }
