@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,13 +24,23 @@ type receivedAlert struct {
 	at time.Time
 }
 
-// ownAlerts returns the alerts that this member shares.
+// ownAlerts returns the alerts that this member shares. If they do not all fit, it takes the most severe ones, and the
+// last one counts the others.
 func (g *gossip) ownAlerts() []health.Alert {
 	if g.cfg.Alerts == nil {
 		return nil
 	}
 	alerts := g.cfg.Alerts()
-	return alerts[:min(len(alerts), maxSharedAlerts)]
+	more := len(alerts) - maxSharedAlerts
+	if more <= 0 {
+		return alerts
+	}
+	severities := []string{"critical", "warning", "info"}
+	alerts = slices.SortedStableFunc(slices.Values(alerts), func(a, b health.Alert) int {
+		return cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity))
+	})
+	alerts[maxSharedAlerts-1].Detail += fmt.Sprintf("; %s has %d more alerts, which only its own status shows", g.id, more)
+	return alerts[:maxSharedAlerts]
 }
 
 // recordAlerts records a member's reported alerts, and expires its old ones. The caller holds mu.
