@@ -259,6 +259,7 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
 	}
 	m := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped)
+	m.Text += r.tracker.untrackedNote()
 	send := r.send
 	if l.cfg.Snapshot != nil {
 		s := l.cfg.Snapshot()

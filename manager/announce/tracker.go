@@ -24,8 +24,6 @@ const (
 	// maxOutageResolveDelay, and the members' senderDelay starts as early as allClearStart after it.
 	maxOutageResolveDelay = time.Minute
 	allClearStart         = 10 * time.Second
-
-	maxAlerts = 128 // limit on tracked alerts; outages are exempt
 )
 
 // trackedAlert is an alert from its first appearance to its end. The exported fields are saved across restarts.
@@ -80,6 +78,7 @@ type tracker struct {
 	views  views // this member's own, and those that it hears
 
 	startedAt time.Time // of the first update
+	untracked int       // alerts for which the last update had no room
 
 	production      production
 	productionSince time.Time
@@ -114,6 +113,7 @@ func (t *tracker) readAlerts(in input) {
 			t.alerts[key] = &trackedAlert{Alert: *e.Alert, Began: in.now, key: key}
 		}
 	}
+	t.untracked = 0
 	observed := map[string]string{} // severities, by key
 	for order, current := range in.alerts {
 		if a, severity := t.observe(current, in); a != nil {
@@ -161,7 +161,8 @@ func (t *tracker) observe(current wire.Alert, in input) (_ *trackedAlert, severi
 	key := keyOf(current)
 	a := t.alerts[key]
 	if a == nil {
-		if len(t.alerts) >= maxAlerts && !claimsOutage(current) && !alert.Of(current.Code).Outage { // the status still shows it
+		if !t.makeRoom(current) {
+			t.untracked++
 			return nil, ""
 		}
 		a = &trackedAlert{Alert: current, Began: in.now, key: key}
