@@ -38,6 +38,11 @@ var documentedLimits = map[string]string{
 	"an answer of nodeos":          "node.maxResponseSize maxRemoteResponseSize",
 	"a line of a reader's input":   "node/reader/internal/deepmind.MaxLine maxOtherLine",
 
+	"one ABI":             "node/reader/internal/deepmind.maxABISize",
+	"nesting in a value":  "chain/abi.maxDepth",
+	"the JSON of a value": "chain/abi.baseOutput outputPerByte maxOutput",
+	"the JSON of a block": "node/reader/internal/deepmind.blockJSON valueJSON jsonPerByte maxBlockJSON",
+
 	"members":                "fsm.maxMembers",
 	"tokens":                 "fsm.maxTokens",
 	"open invitations":       "fsm.maxInvites maxInvites",
@@ -102,7 +107,7 @@ var documentedLimits = map[string]string{
 	"a notification":      "manager/announce.maxLine maxText",
 	"a member's refused":  "fsm.maxFileFaults",
 	"a member's own":      "cluster.maxSharedAlerts",
-	"notifications":       "manager/announce.maxAlerts",
+	"notifications":       "manager/announce.maxAlerts maxCriticalAlerts",
 	"a damaged backup":    "backup.maxDamage",
 	"`round` |":           "cmd/roundtable/internal/view.maxShownWindows",
 	"`lease`":             "cmd/roundtable/internal/view.maxPastLeases",
