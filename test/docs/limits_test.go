@@ -38,10 +38,11 @@ var documentedLimits = map[string]string{
 	"an answer of nodeos":          "node.maxResponseSize maxRemoteResponseSize",
 	"a line of a reader's input":   "node/reader/internal/deepmind.MaxLine maxOtherLine",
 
-	"one ABI":             "node/reader/internal/deepmind.maxABISize",
-	"nesting in a value":  "chain/abi.maxDepth",
-	"the JSON of a value": "chain/abi.baseOutput outputPerByte maxOutput",
-	"the JSON of a block": "node/reader/internal/deepmind.blockJSON valueJSON jsonPerByte maxBlockJSON",
+	"a script that members": "internal/feature/sharedconf/fields.maxComparedScript",
+	"one ABI":               "node/reader/internal/deepmind.maxABISize",
+	"nesting in a value":    "chain/abi.maxDepth",
+	"the JSON of a value":   "chain/abi.baseOutput outputPerByte maxOutput",
+	"the JSON of a block":   "node/reader/internal/deepmind.blockJSON valueJSON jsonPerByte maxBlockJSON",
 
 	"members":                "fsm.maxMembers",
 	"tokens":                 "fsm.maxTokens",

@@ -90,7 +90,7 @@ func ReadSecret(path string) (string, error) { return readLines(path, textfile.D
 func ReadTidySecret(path string) (string, error) { return readLines(path, textfile.DecodeTidy) }
 
 func readLines(path string, decode func([]byte) ([]byte, error)) (string, error) {
-	text, err := readStart(path)
+	text, err := readStart(path, maxComparedText)
 	if err == nil {
 		text, err = decode(text)
 	}
@@ -105,18 +105,25 @@ func readLines(path string, decode func([]byte) ([]byte, error)) (string, error)
 	return strings.Join(lines, "\n"), err
 }
 
+// The files are reread every few seconds, and a job's argument may name a huge one.
+const (
+	maxComparedText   = 256 << 10
+	maxComparedScript = 16 << 20
+)
+
 // ReadProgram returns the text of a script. All binaries count as equal, since hosts differ in CPUs and packages.
 func ReadProgram(path string) (string, error) {
-	text, err := readStart(path)
+	text, err := readStart(path, maxComparedText)
 	if bytes.IndexByte(text, 0) >= 0 {
 		return "binary", err
+	}
+	if len(text) == maxComparedText {
+		text, err = readStart(path, maxComparedScript)
 	}
 	return string(text), err
 }
 
-// readStart reads only the start of a file, because it is reread every few seconds.
-func readStart(path string) ([]byte, error) {
-	const limit = 256 << 10
+func readStart(path string, limit int64) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe would block
 		return nil, errors.New("not a regular file")
 	}

@@ -3,6 +3,7 @@ package fields
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"roundtable/config"
@@ -67,5 +68,13 @@ func TestPastedCharactersKeepTheDigestThatReleasesGaveThem(t *testing.T) {
 	got, err := ReadSecret(files.Write(t, filepath.Join(t.TempDir(), "file"), text))
 	if err != nil || got != text {
 		t.Errorf("got %q and %v, want %q", got, err, text)
+	}
+}
+
+func TestLongScriptsAreComparedToTheirEnd(t *testing.T) {
+	script := strings.Repeat("#", 2*maxComparedText) + "\nexit 1"
+	got, err := ReadProgram(files.Write(t, filepath.Join(t.TempDir(), "script"), script))
+	if err != nil || got != script {
+		t.Errorf("got %d bytes and %v, want all %d", len(got), err, len(script))
 	}
 }
