@@ -85,7 +85,7 @@ var _ = register(
 	},
 	mutant{
 		name: "start: without data", guard: rightChain, file: launchFile,
-		edits: []string{"if c.Empty() && !oneOffArgs", "if false && !oneOffArgs", "case v.mustWait(plan):", "case false:"},
+		edits: []string{"if c.Empty() && !oneOffArgs", "if false && !oneOffArgs", "if v.mustWait(plan) {", "if false {"},
 		pkg:   backupPkg, by: []string{"TestNoDefaultChain"},
 		world: "the cluster produces for nodeos' default chain",
 	},
