@@ -27,6 +27,8 @@ func (v survey) mustWait(plan startplan.Plan) bool {
 	switch plan.Source {
 	case startplan.Nothing: // nodeos can diagnose or repair a log without an index
 		return !v.logs.blocks.Unindexed
+	case startplan.Replay:
+		return v.replayIgnoresSnapshot()
 	case startplan.Latest: // the repository may be empty
 		return !v.oneOffArgs.has(optSnapshot) && !v.oneOffArgs.has(optGenesis)
 	default:
@@ -64,6 +66,8 @@ func (s *starter) missingSourceReason(since time.Time) string {
 			v.logs.layout.Snapshots
 	case v.logs.blocks.Empty():
 		return noChainMessage + v.logs.layout.Data
+	case plan.Source == startplan.Replay:
+		return v.ignoredSnapshotProblem() + ": " + ignoredSnapshotHint
 	}
 	if unused := v.unusedSnapshotsReason(); unused != "" {
 		return "it has blocks but no state, and " + unused + ": " + supplySnapshotHint + v.logs.layout.Snapshots

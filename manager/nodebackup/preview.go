@@ -80,6 +80,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):
 		err = hint.New("the node has blocks but no state, and nothing to rebuild it from",
 			supplySnapshotHint+s.Layout().Snapshots)
+	case from == startplan.Replay && v.mustWait(plan):
+		err = hint.New(v.ignoredSnapshotProblem(), ignoredSnapshotHint)
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
 	case from == startplan.Latest:

@@ -118,6 +118,22 @@ func (v survey) unusedSnapshotsReason() string {
 	return strings.Join(reasons, "; ")
 }
 
+// replayIgnoresSnapshot reports whether a node that has never run came with a chain snapshot that it cannot use, such as
+// a compressed one. A replay may take weeks, and is not what its operator meant. A node that has run must come back by
+// itself, whatever lies in its folders.
+func (v survey) replayIgnoresSnapshot() bool {
+	isIgnored := func(path string) bool {
+		return nodedata.SnapshotID(path) == "" && !v.failed.has(v.now, path) && v.snapshotDefect(path, false) != ""
+	}
+	return nodedata.Missing(v.paths.Journal(stateSizeFile)) && slices.ContainsFunc(v.suppliedSnapshots(), isIgnored)
+}
+
+const ignoredSnapshotHint = "unpack or replace that file; to replay all blocks instead, move it away"
+
+func (v survey) ignoredSnapshotProblem() string {
+	return "the node has blocks but no state, and " + v.unusedSnapshotsReason()
+}
+
 func (s *starter) warnOfUnusedSnapshots(reason string) {
 	if reason != "" {
 		s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, reason)

@@ -7,6 +7,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/test/files"
 )
 
@@ -59,5 +60,32 @@ func TestARescueChecksTheConfiguredSnapshotAgainstItsChecksum(t *testing.T) {
 		if loads := len(args) > 0; loads != want || unsettled != want || (err == nil) != want {
 			t.Errorf("got %q, error %v and unsettled = %t, want a start from the file = %t", args, err, unsettled, want)
 		}
+	}
+}
+
+func TestANewNodeDoesNotReplayPastASnapshotThatItCannotUse(t *testing.T) {
+	for name, c := range map[string]struct {
+		file          string
+		hasRun, waits bool
+	}{
+		"compressed":              {file: "snapshots/s.bin.gz", waits: true},
+		"compressed, at the top":  {file: "snapshot.bin.gz", waits: true},
+		"on a node that has run":  {file: "snapshots/s.bin.gz", hasRun: true},
+		"no snapshot by its name": {file: "blocks.tar.gz"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := fetcher(t, 0)
+			files.Write(t, r.paths.Data(c.file), gzipped(t, snapshotAt(7, 6)))
+			if c.hasRun {
+				files.Write(t, r.paths.Journal(stateSizeFile), []byte("1000\n"))
+			}
+			v, _ := r.starter.survey()
+			if got := v.mustWait(startplan.Plan{Source: startplan.Replay}); got != c.waits {
+				t.Errorf("got waits = %t, want %t", got, c.waits)
+			}
+			if got := v.ignoredSnapshotProblem(); c.waits && !strings.Contains(got, filepath.Base(c.file)) {
+				t.Errorf("got %q, want the file's name in it", got)
+			}
+		})
 	}
 }
