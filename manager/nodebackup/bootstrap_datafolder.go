@@ -114,6 +114,18 @@ func (s *starter) copySnapshot(ctx context.Context, path, to string) error {
 	return err
 }
 
+// installStagedSnapshots installs the chain snapshots that are still in a bootstrap's staging folder, where earlier
+// releases left them. The blocks may be useless without them, and the commit deletes that folder.
+func (s *starter) installStagedSnapshots(swap nodedata.Swap) error {
+	inFolder := givenSnapshots(filepath.Join(swap.Staging, stagedSnapshots))
+	for _, path := range slices.Concat(inFolder, givenSnapshots(swap.Staging)) {
+		if err := s.installSnapshot(context.Background(), path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // isBootstrapOfData reports whether a swap has put in place the blocks or the state of a source in [bootstrap].
 func isBootstrapOfData(swap nodedata.Swap) bool {
 	return swap.Operation == 0 && !swap.Rescue && swap.State == nodedata.InPlace && swap.HasStagedData()

@@ -3,11 +3,13 @@ package nodebackup
 import (
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
 )
 
@@ -93,4 +95,23 @@ func TestBlocksThatComeWithASnapshotAreKeptAndContinued(t *testing.T) {
 		t.Parallel()
 		refused(t, open(t, map[string][]byte{"data/blocks/blocks-1-2.log": noise(100)}, ""), "blocks-log-stride")
 	})
+}
+
+func TestASnapshotThatAnEarlierReleaseLeftStagedIsLoaded(t *testing.T) {
+	for _, name := range []string{"snapshots/s.bin", "s.bin"} {
+		r := fetcher(t, 1<<30)
+		staging := r.paths.Data(nodedata.StagingFolder, bootstrapFolder)
+		files.Write(t, filepath.Join(staging, name), snapshotAt(7, 6))
+		files.Write(t, r.paths.Journal(bootstrapRecordFile), []byte("{}"))
+		r.editSwap(t, func(s *nodedata.Swap) {
+			*s = nodedata.Swap{
+				Backup: "archive pack.tar", State: nodedata.InPlace, Staging: staging,
+				Aside: r.paths.Data(nodedata.AsideFolder, "earlier"),
+			}
+		})
+		want := r.paths.Data("snapshots", "s.bin")
+		if args, err := r.starter.launchArgs(); err != nil || !slices.Equal(args, []string{"--snapshot", want}) {
+			t.Errorf("%s: got %q and error %v, want a start from %s", name, args, err, want)
+		}
+	}
 }
