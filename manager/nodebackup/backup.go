@@ -152,6 +152,9 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 	if err := b.space.checkStop(); err != nil {
 		return err
 	}
+	if err := b.checkStartsAgain(ctx); err != nil {
+		return err
+	}
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
@@ -174,6 +177,21 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 		return err
 	}
 	report(100, "the node answers")
+	return nil
+}
+
+// checkStartsAgain refuses to stop a running node whose program is known not to start.
+func (b *backups) checkStartsAgain(ctx context.Context) error {
+	if b.node.Supervisor.Status().State != node.StateRunning {
+		return nil
+	}
+	program, err := b.chosenProgram()
+	if err == nil {
+		err = node.CheckLoads(ctx, program)
+	}
+	if err != nil {
+		return fmt.Errorf("the node was not stopped, because it could not start again: %w", err)
+	}
 	return nil
 }
 

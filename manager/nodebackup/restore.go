@@ -110,6 +110,9 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if err != nil {
 		return err
 	}
+	if err := b.checkStartsAgain(ctx); err != nil {
+		return err
+	}
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}

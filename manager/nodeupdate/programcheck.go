@@ -41,7 +41,7 @@ func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, con
 // health check.
 func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
 	if !u.Config().MaySign() {
-		return "", nil
+		return "", node.CheckLoads(ctx, p)
 	}
 	switch warnings, err := node.CheckProgram(ctx, p); {
 	case ctx.Err() != nil:
@@ -68,8 +68,8 @@ type programCheckResult struct {
 	err       error
 }
 
-// CheckNextProgram checks the program that the node would run if restarted with config, unless it is already running
-// that program. A node that is down is not checked, since restarting it risks nothing.
+// CheckNextProgram checks the program that the node would run if restarted with config. The one that it is already
+// running only has to load. A node that is down is not checked, since restarting it risks nothing.
 func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error) {
 	st := u.nodeStatus()
 	v, err1 := u.version("")
@@ -86,7 +86,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 		Home: u.Config().Manager.Home,
 	}
 	if next.Path == st.Path && !files.differsFrom(u.observeRun().Program) {
-		return "", nil
+		return "", node.CheckLoads(ctx, next)
 	}
 	if warning, err = u.checkStart(ctx, next, v, conf); ctx.Err() == nil {
 		u.lastProgramCheck.Store(&programCheckResult{operation, files, warning, err})
