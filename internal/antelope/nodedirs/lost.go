@@ -47,7 +47,23 @@ func (s Stores) LostTo(next Stores, filled []string) []Move {
 			lost = append(lost, Move{Option: option, What: kind.what, From: s[option], To: next[option]})
 		}
 	}
+	if s.losesForkDB(next, filled) {
+		option := s.changedOption(next, "blocks-dir")
+		lost = append(lost, Move{Option: option, What: "fork database", From: s[option], To: next[option]})
+	}
 	return slices.DeleteFunc(lost, func(m Move) bool { return slices.Contains(found, m.Option) })
+}
+
+// losesForkDB reports whether a node that keeps no block log still has its state, while its fork database is in
+// neither blocks-dir.
+func (s Stores) losesForkDB(next Stores, filled []string) bool {
+	from := s["blocks-dir"]
+	to := next["blocks-dir"]
+	if from == "" || to == "" || fsutil.SamePath(from, to) || slices.Contains(filled, "blocks-dir") {
+		return false
+	}
+	keepsState := slices.Contains(filled, "state-dir") && slices.Contains(next.WithData(), "state-dir")
+	return keepsState && !s.hasForkDBFolder() && !next.hasForkDBFolder()
 }
 
 // changedOption returns the option whose change moves a folder: that of a base which it follows, or else its own.

@@ -111,11 +111,13 @@ func (s Stores) leavesForkDB(next Stores) bool {
 	if left, _ := forkDBKind.isIn(from); left {
 		return true
 	}
-	hasFolder := func(dir string) bool {
-		_, err := os.Stat(filepath.Join(dir, forkDBKind.subfolder))
-		return err == nil
-	}
-	return hasFolder(from) && !hasFolder(to) && !slices.Contains(next.WithData(), "blocks-dir")
+	return s.hasForkDBFolder() && !next.hasForkDBFolder() && !slices.Contains(next.WithData(), "blocks-dir")
+}
+
+// hasForkDBFolder reports whether blocks-dir is seen to have the fork database's folder, which every start creates.
+func (s Stores) hasForkDBFolder() bool {
+	_, err := os.Stat(filepath.Join(s["blocks-dir"], forkDBKind.subfolder))
+	return err == nil
 }
 
 // isIn reports whether a folder has a file of this kind that is not empty.

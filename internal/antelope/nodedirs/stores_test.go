@@ -9,6 +9,49 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
+// changeOfBlocksDir fills a data folder, and returns its stores before and after blocks-dir becomes "new".
+func changeOfBlocksDir(t *testing.T, paths string) (last, next Stores) {
+	t.Helper()
+	data := t.TempDir()
+	for path := range strings.FieldsSeq(paths) {
+		folder, file := filepath.Split(path)
+		err := os.MkdirAll(filepath.Join(data, folder), 0o700)
+		if err == nil && file != "" {
+			err = os.WriteFile(filepath.Join(data, path), []byte("content"), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return StoresOf(Of(data, data, nil)), StoresOf(Of(data, data, []nodeargs.Setting{{Key: "blocks-dir", Value: "new"}}))
+}
+
+func whatMoves(moves []Move) string {
+	var kinds []string
+	for _, move := range moves {
+		kinds = append(kinds, move.What)
+	}
+	return strings.Join(kinds, ", ")
+}
+
+func TestAMistypedBlocksDirLosesTheForkDatabaseOfANodeWithoutALog(t *testing.T) {
+	const state = "state/shared_memory.bin "
+	for name, c := range map[string]struct{ paths, want string }{
+		"mistyped":            {state + "neu/reversible/fork_db.dat", "fork database"},
+		"moved":               {state + "new/reversible/fork_db.dat", ""},
+		"moved after a crash": {state + "new/reversible/", ""},
+		"not moved yet":       {state + "blocks/reversible/", ""},
+		"no state":            {"neu/reversible/fork_db.dat", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			last, next := changeOfBlocksDir(t, c.paths)
+			if got := whatMoves(last.LostTo(next, []string{"state-dir"})); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestWhatAChangeOfBlocksDirLeavesBehind(t *testing.T) {
 	const state = "state/shared_memory.bin "
 	for name, c := range map[string]struct{ paths, want string }{
@@ -21,23 +64,8 @@ func TestWhatAChangeOfBlocksDirLeavesBehind(t *testing.T) {
 		"no state that would use it": {"blocks/reversible/fork_db.dat", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			data := t.TempDir()
-			for path := range strings.FieldsSeq(c.paths) {
-				folder, file := filepath.Split(path)
-				err := os.MkdirAll(filepath.Join(data, folder), 0o700)
-				if err == nil && file != "" {
-					err = os.WriteFile(filepath.Join(data, path), []byte("content"), 0o600)
-				}
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
-			next := StoresOf(Of(data, data, []nodeargs.Setting{{Key: "blocks-dir", Value: "new"}}))
-			var left []string
-			for _, move := range StoresOf(Of(data, data, nil)).MovesTo(next) {
-				left = append(left, move.What)
-			}
-			if got := strings.Join(left, ", "); got != c.want {
+			last, next := changeOfBlocksDir(t, c.paths)
+			if got := whatMoves(last.MovesTo(next)); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
