@@ -113,6 +113,17 @@ func TestDoctorAdvisesNoRestoreForANodeWithoutPeers(t *testing.T) {
 	p.expectNo(doctor.Failed, "chain data", "restore")
 }
 
+func TestAPeerThatDoesNotResolveDoesNotHideAStrandedNode(t *testing.T) {
+	p := newPatient(t)
+	p.edit("peers = []", `peers = ["peer.invalid:9876"]`)
+	p.run(func(o *wire.Overview) {
+		o.Members[0].Peers = 2
+		o.Alerts = []wire.Alert{{Code: alert.NodeStranded, Member: "m1", Severity: wire.Info}}
+	})
+	p.expect(doctor.Failed, "chain data", "is stuck")
+	p.expect(doctor.Failed, "chain data", "peer.invalid:9876")
+}
+
 func TestDoctorWarnsOfAnAccountThatTheMemberLacks(t *testing.T) {
 	p := newPatient(t)
 	p.run(func(o *wire.Overview) { o.Producers = []string{"bp", "second"} })
