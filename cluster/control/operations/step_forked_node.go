@@ -19,14 +19,21 @@ var errDeadFork = errors.New("its node stays on a fork without our final block: 
 
 // proveUnlessForked runs the node's health check, and gives up once the node is stuck on another fork.
 func (c *stepRunner) proveUnlessForked(ctx context.Context, report func(percent int, text string)) error {
+	return runUnless(ctx, errDeadFork, c.awaitDeadFork, func(ctx context.Context) error {
+		return c.updater.Prove(ctx, c.bestOtherHead, c.connected, report)
+	})
+}
+
+// runUnless runs work beside watch. If watch returns the obstacle first, work is canceled and the obstacle is the result.
+func runUnless(ctx context.Context, obstacle error, watch, work func(context.Context) error) error {
 	watched, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
-	watching.Go(func() { cancel(c.awaitDeadFork(watched)) })
+	watching.Go(func() { cancel(watch(watched)) })
 	defer watching.Wait()
 	defer cancel(nil)
-	err := c.updater.Prove(watched, c.bestOtherHead, c.connected, report)
-	if err != nil && errors.Is(context.Cause(watched), errDeadFork) {
-		return errDeadFork
+	err := work(watched)
+	if err != nil && errors.Is(context.Cause(watched), obstacle) {
+		return obstacle
 	}
 	return err
 }
