@@ -34,6 +34,8 @@ type startRecord struct {
 	Listen   map[string]string `json:"listen"`             // see listenAddresses
 	Files    map[string]string `json:"files"`              // see optionalFiles
 	Name     string            `json:"name"`               // see clusterName
+
+	Producers []string `json:"producers,omitempty"` // node.producers, if they agreed with the home
 }
 
 // foundingKeys are the keys of config.toml that count only at founding or joining.
@@ -83,10 +85,10 @@ type storedFacts struct {
 	agrees   bool      // the configuration is known not to contradict them
 }
 
-// checkStored refuses the founding keys that contradict the home.
+// checkStored refuses the founding keys and the producers that contradict the home.
 func (p *preflight) checkStored(ctx context.Context) error {
 	before := p.lastFoundingKeys()
-	isUnchanged := before != nil && *before == foundingKeysOf(p.cfg)
+	isUnchanged := before != nil && *before == foundingKeysOf(p.cfg) && slices.Equal(p.last.Producers, p.cfg.Node.Producers)
 	isNew := !hasStarted(p.cfg) && !p.running
 	if isUnchanged || isNew {
 		p.stored.agrees = true
@@ -172,6 +174,7 @@ func askManager(ctx context.Context, c *config.Config) (facts storedFacts, err e
 	}
 	facts.cluster = fsm.Cluster{
 		Name: settings.Cluster, NoProducer: overview.NoProducer, Slots: settings.Slots, FixedLease: settings.FixedLease,
+		Producers: settings.Producers,
 	}
 	return facts, nil
 }
@@ -196,7 +199,7 @@ func (s storedFacts) check(c *config.Config, before *foundingKeys) error {
 	if stored.Name == "" { // this member has not joined a cluster yet
 		return nil
 	}
-	var found []error
+	found := []error{checkProducers(c, stored)}
 	refuse := func(key string, value any, message, advice string) {
 		found = append(found, &config.Problem{File: c.File(), Key: key, Value: fmt.Sprintf("%#v", value), Message: message, Hint: advice})
 	}
@@ -250,6 +253,7 @@ func (p *preflight) nextRecord() startRecord {
 	record := startRecord{Founding: p.lastFoundingKeys(), Listen: listenAddresses(p.cfg), Files: optionalFiles(p.cfg), Name: p.clusterName()}
 	if p.stored.agrees {
 		record.Founding = new(foundingKeysOf(p.cfg))
+		record.Producers = p.cfg.Node.Producers
 	}
 	return record
 }
