@@ -126,8 +126,8 @@ func (m *manager) checkConfig(ctx context.Context) error {
 	}
 	m.clusterName = p.clusterName()
 	m.startRecord = p.nextRecord()
-	if m.isolationErr != nil { // the raft folder is left alone
-		return nil
+	if m.isolationErr != nil {
+		return nil //nolint:nilerr // the manager starts without its raft folder, and reports why
 	}
 	if err := m.startRecord.write(c); err != nil {
 		m.log.Warn("cannot record the settings of this start", logkey.Err, err)
