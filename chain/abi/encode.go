@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/hint"
+	"roundtable/textfile"
 )
 
 type encoder struct {
@@ -50,7 +51,18 @@ func (e *encoder) value(n *node, v *value, depth int, last bool) (err error) {
 		return e.value(n.elem, v, depth+1, last)
 	}
 	e.out, err = packScalar(e.out, n, v)
+	if err != nil && n.kind != kindString {
+		return withWrongCharacter(err, v.text)
+	}
 	return err
+}
+
+// withWrongCharacter adds the first character beyond ASCII to the refusal of a text. A pasted one looks correct.
+func withWrongCharacter(refusal error, text string) error {
+	if wrong := textfile.CheckASCII(text); wrong != nil {
+		return fmt.Errorf("%w: %w", refusal, wrong)
+	}
+	return refusal
 }
 
 // allFields returns the fields of a struct, beginning with those of its bases.
@@ -137,7 +149,8 @@ func (e *encoder) checkKeys(fields []field, v *value) error {
 	}
 	for _, key := range v.keys {
 		if !known[key] {
-			return inField(key, hint.New("there is no such field", "the ABI has "+listNames(fields)))
+			unknown := withWrongCharacter(errors.New("there is no such field"), key)
+			return inField(key, hint.New(unknown.Error(), "the ABI has "+listNames(fields)))
 		}
 	}
 	return nil
