@@ -11,6 +11,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/stuck"
+	"roundtable/internal/lib/tomlfile"
 	"roundtable/node/options"
 	"roundtable/textfile"
 )
@@ -154,9 +155,14 @@ func (c *Config) fieldsWithEntries() []field {
 	return all
 }
 
-// checkPastedFiles reports wrong characters in nodeos.ini, credentials and files with a URL. Other checks report a file
-// that cannot be read.
+// checkPastedFiles reports wrong characters in the comments of config.toml, and in nodeos.ini, credentials and files
+// with a URL. Other checks report a file that cannot be read.
 func (c *Config) checkPastedFiles(found *problems) {
+	if text, err := readRegular(c.File()); err == nil {
+		if err := tomlfile.CheckComments(text); err != nil {
+			found.add(c, "", "", "%v", err)
+		}
+	}
 	for _, f := range c.fieldsWithEntries() {
 		file, _ := f.value.Interface().(string)
 		var check func(text string) error

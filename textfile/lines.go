@@ -2,6 +2,8 @@ package textfile
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -25,4 +27,18 @@ func Append(text, lines []byte) []byte {
 		return slices.Concat(text, lines)
 	}
 	return slices.Concat(text, []byte(Newline(text)), lines)
+}
+
+// hiddenLine matches what an editor may show as a line ending, if more than another comment follows.
+var hiddenLine = regexp.MustCompile(`[\x{85}\x{2028}\x{2029}][\s\pZ\p{Cf}]*[^#\s\pZ\p{Cf}\x{85}]`)
+
+// CheckComment names a character such as U+2028 within a comment. It looks like the comment's end, but no parser takes
+// it for one, so the next line would be ignored.
+func CheckComment(comment string) error {
+	at := hiddenLine.FindStringIndex(comment)
+	if at == nil {
+		return nil
+	}
+	return fmt.Errorf("a comment ends with %s, which is no line ending, so the next line is ignored; "+
+		"replace it with a plain line break", CharacterAt(comment, at[0]).Name())
 }

@@ -108,6 +108,9 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 		}
 		text = bytes.ToValidUTF8(text, []byte("?"))
 	}
+	if err := tomlfile.CheckComments(text); err != nil {
+		return "", exit.New(exit.Failed, name+": "+err.Error(), "")
+	}
 	if strings.TrimSpace(string(text)) == "" {
 		return "", exit.New(exit.Failed, name+" is empty", "a job needs an [action] or [worker] section")
 	}

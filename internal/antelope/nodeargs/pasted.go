@@ -65,7 +65,10 @@ func checkLine(line string) error {
 		return fmt.Errorf("it ends with %s, which nodeos does not take for a line ending; save the file with LF or CRLF",
 			textfile.CharacterAt(line, at[0]).Name())
 	}
-	setting, _, _ := strings.Cut(CleanINI(line), "#")
+	setting, comment, _ := strings.Cut(CleanINI(line), "#")
+	if err := textfile.CheckComment(comment); err != nil {
+		return err
+	}
 	key, value, _ := strings.Cut(setting, "=")
 	clean := Setting{Key: strings.Trim(key, iniWhitespace), Value: strings.Trim(value, iniWhitespace)}
 	namesAddress := strings.HasSuffix(clean.Key, "-address") || strings.HasSuffix(clean.Key, "-endpoint")

@@ -55,6 +55,9 @@ func checkIgnoredLines(text string) error {
 		if !assignment.MatchString(line) && assignment.MatchString(textfile.Clean(line)) {
 			return textfile.Explain(ErrIgnoredLine, line)
 		}
+		if err := textfile.CheckComment(line); err != nil && strings.HasPrefix(strings.TrimSpace(line), "#") {
+			return fmt.Errorf("%w: %w", ErrIgnoredLine, err)
+		}
 	}
 	return nil
 }
