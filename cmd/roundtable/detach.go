@@ -50,10 +50,11 @@ deleted. The command is safe to rerun if interrupted.`,
 		Example: "roundtable detach\nroundtable detach --keep-production",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		o.home = homeOf(cmd)
 		return explainAttach(runDetach(cmd.Context(), con, o))
 	})
+	addHomeFlag(c)
 	f := withYes(c).Flags()
-	f.StringVar(&o.home, "home", filepath.Dir(localSocket), "the manager's home `DIR`")
 	f.BoolVar(&o.keep, "keep-production", false,
 		"leave production with the other members; the old node stays stopped because it has the key")
 	f.BoolVar(&o.noSigner, "confirm-no-signer", false,
