@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -252,10 +253,21 @@ func (c *Config) checkTLS(found *problems) {
 	}
 }
 
+// programAdvice returns the remedy for an error of exec.LookPath.
+func programAdvice(path string, err error) string {
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return "chmod +x " + hint.Quote(path) + ", and check that this user may enter its folder, and that it is not mounted noexec"
+	case filepath.IsAbs(path):
+		return "install nodeos there, or correct the path"
+	}
+	return "use the full path of the nodeos binary"
+}
+
 func (c *Config) checkNode(found *problems) {
 	n := c.Node
 	if _, err := exec.LookPath(n.Path); err != nil {
-		found.add(c, "node.path", "use the full path of the nodeos binary", "cannot be started: %v", err)
+		found.add(c, "node.path", programAdvice(n.Path, err), "cannot be started: %v", err)
 	}
 	if c.MaySign() && n.Fence != "gate" { // on other members, Ineffective reports it
 		found.add(c, "node.fence", "remove it: the only value is gate", "is not a recognized value")

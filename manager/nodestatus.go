@@ -63,12 +63,18 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	if path == "" && !differs {
 		return
 	}
+	if obstacle := m.local.update.StartObstacle(); obstacle != nil {
+		alerts.Add(alertProgramReplaced, "the nodeos of %s runs, but could not start again", s.Self).
+			Detail(": %v; correct that on its host before any restart", obstacle).
+			Hint("roundtable doctor").Member(s.Self).Shared()
+		return
+	}
 	detail := ": its next start runs the new %s, even after a crash"
 	if !differs {
 		detail = ": %s has the same content, so a restart changes nothing"
 	}
 	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
-		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
+		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path, "program")).
 		Member(s.Self).Shared()
 	if refusal := m.local.update.Stability().Refusal; differs && refusal != "" {
 		alert.Detail("; the new binary has failed its check, so first reinstall the previous one, or fix this problem: %s",

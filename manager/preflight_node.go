@@ -8,6 +8,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 )
@@ -20,6 +21,10 @@ func (p *preflight) checkNode(ctx context.Context) error {
 	}
 	if err := nodeupdate.CheckRecords(c); err != nil {
 		return p.problem("manager.home", err, "")
+	}
+	if err := nodeupdate.CheckStart(c); err != nil {
+		message, advice := hint.Split(err)
+		return &config.Problem{File: "the node's program", Message: message, Hint: advice}
 	}
 	if err := checkDataFolders(c); err != nil {
 		return err

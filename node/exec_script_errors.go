@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"syscall"
 
 	"roundtable/textfile"
@@ -28,7 +29,38 @@ func firstLine(path string) []byte {
 // file, or run with a carriage return after every command.
 func checkLineEndings(path string) error {
 	if line := firstLine(path); bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r")) {
-		return fmt.Errorf("%s has Windows line endings (CRLF); convert it with dos2unix", path)
+		return lineEndingsError{path}
+	}
+	return nil
+}
+
+// lineEndingsError is an ENOEXEC, since the program's file is at fault, and not the host.
+type lineEndingsError struct{ path string }
+
+func (lineEndingsError) Is(target error) bool { return target == syscall.ENOEXEC }
+
+func (e lineEndingsError) Error() string {
+	return e.path + " has Windows line endings (CRLF); convert it with dos2unix"
+}
+
+// CheckProgramFile returns why a program cannot be started, as far as its file tells. It runs nothing.
+func CheckProgramFile(program string) error {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return err
+	}
+	if err := checkLineEndings(path); err != nil {
+		return err
+	}
+	line := firstLine(path)
+	if textfile.HasByteOrderMark(line) {
+		return fmt.Errorf("%s: %w", path, explainStart(path, syscall.ENOEXEC))
+	}
+	command, script := bytes.CutPrefix(line, []byte("#!"))
+	if words := bytes.Fields(command); script && len(words) > 0 {
+		if _, err := os.Stat(string(words[0])); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s: %w", path, explainStart(path, syscall.ENOENT))
+		}
 	}
 	return nil
 }

@@ -105,9 +105,6 @@ func CheckFolders(c *config.Config) error {
 // certain is false if the node could not tell, so that the manager may yet accept the edits.
 func CheckTemplate(ctx context.Context, c *config.Config, now time.Time) (certain bool, err error) {
 	u, v, err := openPreview(c)
-	if pasted := v.checkCharacters(); pasted != nil {
-		return true, pasted
-	}
 	if err == nil {
 		u.adopted, err = u.configs.get(u.configs.Adopted)
 	}

@@ -193,6 +193,20 @@ func load(dir, tag string) (Version, error) {
 	return v, nil
 }
 
+// CheckComments names a character in run.toml that hides a line in a comment. Load accepts it, since the node may have
+// been running without that line.
+func (v Version) CheckComments() error {
+	name := filepath.Join(v.Dir, runName)
+	text, err := textfile.Read(name)
+	if err != nil {
+		return err
+	}
+	if err := tomlfile.CheckComments(text); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
 // resolvePath returns the absolute path of a file named in run.toml. The file must exist, be inside the folder unless
 // its path is absolute, and be executable if required.
 func resolvePath(root *os.Root, name, key, path string, executable bool) (string, error) {

@@ -20,6 +20,9 @@ import (
 
 // previewStart builds the node's configuration and locates its data. checkNodeos reports any error.
 func (e *exam) previewStart() error {
+	if err := nodeupdate.CheckVersion(e.cfg); err != nil {
+		return err
+	}
 	start, err := nodeupdate.PreviewStart(e.cfg)
 	if err != nil {
 		return err
@@ -107,13 +110,11 @@ func (e *exam) checkNextProgram(ctx context.Context, l line) bool {
 	if e.cfg.MaySign() {
 		warnings, err = e.Host.CheckProgram(ctx, p)
 	} else {
-		_, err = node.ReadVersion(ctx, p)
+		err = node.CheckRuns(ctx, p)
 	}
 	switch {
-	case errors.Is(err, node.ErrCannotLoad):
+	case errors.Is(err, node.ErrCannotLoad), errors.Is(err, node.ErrCannotRun):
 		l.failWith(fmt.Errorf("the node could not start again: %w", err), programFix)
-	case errors.Is(err, node.ErrCannotRun):
-		l.warn(programFix, "the node may not start again: %v", err)
 	case errors.Is(err, node.ErrGateUnsupported):
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
 	case err != nil:
