@@ -14,11 +14,6 @@ import (
 
 const genesisRunFile = "versions/genesis/run.toml"
 
-func (p *patient) writeRunFile(text string) {
-	p.write(genesisRunFile, text)
-	must(p.t, os.Symlink("versions/genesis", filepath.Join(p.home, "current")))
-}
-
 func (p *patient) expectRefusal(want string) {
 	p.t.Helper()
 	if code, _, errs := command("config", "check", "--home", p.home); code != exit.Failed || !strings.Contains(errs, want) {
@@ -36,7 +31,7 @@ func TestABrokenRunFileIsRefusedAndNamed(t *testing.T) {
 		"[node] # note\u2028args = []":            "U+2028",
 	} {
 		p := newPatient(t)
-		p.writeRunFile(text)
+		p.write(genesisRunFile, text)
 		p.expectRefusal(want)
 		p.expectRefusal("run.toml")
 		p.expect(doctor.Failed, "nodeos config", want)
@@ -46,7 +41,7 @@ func TestABrokenRunFileIsRefusedAndNamed(t *testing.T) {
 
 func TestConfigCheckAcceptsARunFileThatAStartWritesAgain(t *testing.T) {
 	p := newPatient(t)
-	p.writeRunFile("")
+	p.write(genesisRunFile, "")
 	mustRun(t, "config", "check", "--home", p.home)
 	must(t, os.Remove(filepath.Join(p.home, genesisRunFile)))
 	mustRun(t, "config", "check", "--home", p.home)

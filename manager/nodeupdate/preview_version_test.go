@@ -7,6 +7,8 @@ import (
 
 func TestAStartObstacleNamesTheBrokenFile(t *testing.T) {
 	r := newIdleRig(t)
+	r.Template("")
+	r.Cfg.Node.Path = "/bin/sh"
 	u := r.prepare()
 	if err := u.StartObstacle(); err != nil {
 		t.Fatal(err)

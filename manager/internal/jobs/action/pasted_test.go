@@ -17,7 +17,7 @@ func TestNotYetIgnoresPastedCharacters(t *testing.T) {
 		{"already\u00a0claimed", "already\u00a0claimed", true},
 		{" \u200b", "overdrawn balance", false},
 	} {
-		spec := fsm.JobSpec{Action: testAction()}
+		spec := fsm.JobSpec{Kind: fsm.JobAction, Action: testAction()}
 		spec.Action.NotYet = []string{c.part}
 		err := classify(spec, refusedError{&node.APIError{Message: c.message}})
 		if _, later := errors.AsType[ending](err); later != c.later {
