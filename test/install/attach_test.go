@@ -2,6 +2,7 @@ package install
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -64,7 +65,10 @@ systemctl start nodeos`)
 func (m *machine) followGuidesAs(owner string) {
 	backups, keys := read(m.t, "backups.md", "## Set up"), read(m.t, "security.md", "## Change keys")
 	m.run(backups.take("", 0) + "\n" + backups.take("", 1))
-	m.run("roundtable home allow /mnt/backups\n" + addRepository + "\n" + backups.take("", 4))
+	m.run("roundtable home allow /mnt/backups\n" + addRepository)
+	// The guide restarts the service first, which would cost this only member its slots.
+	m.expect(strings.TrimSpace(backups.take("", 4))+" 2>&1 || echo refused",
+		"(?s)writes, reads, lists and deletes.*read-only for the running manager.*refused$")
 	m.run("rm /etc/systemd/system/roundtable.service.d/allow-*")
 
 	notify := read(m.t, "monitoring.md", introduction)
