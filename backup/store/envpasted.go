@@ -20,7 +20,7 @@ func CheckEnvText(text string) error {
 	for p.rest != "" {
 		before := p.rest
 		if p.statement() != nil {
-			break
+			return nil //nolint:nilerr // ReadEnv reports it
 		}
 		var err error
 		if strings.HasPrefix(before, "#") {
@@ -40,11 +40,12 @@ func CheckEnv(env []string) error {
 	for _, pair := range env {
 		name, value, _ := strings.Cut(pair, "=")
 		check := textfile.CheckPasted
-		if isPassword(name) {
+		switch {
+		case isPassword(name):
 			check = textfile.CheckUTF8
-		} else if fileVariable.MatchString(name) {
+		case fileVariable.MatchString(name):
 			check = textfile.CheckPath
-		} else if asciiVariable.MatchString(name) {
+		case asciiVariable.MatchString(name):
 			check = textfile.CheckASCII
 		}
 		if err := check(value); err != nil {
