@@ -204,6 +204,21 @@ func TestAReloadRefusesOnlyAMissingFileThatIsNewlyNamed(t *testing.T) {
 	}
 }
 
+func TestSurplusSourcesCanBeRemovedOneByOne(t *testing.T) {
+	r := newReloading(t)
+	r.text += "[bootstrap]\narchive = \"/a.tar\"\nscript = \"/b.sh\"\ngenesis = \"/c.json\"\n"
+	r.edit()
+	started, err := r.started.Again()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.reloader = newConfigReloader(started, r.check, r.onLive, r.onNode, r.raise, r.reloader.log)
+	r.edit("archive = \"/a.tar\"\n", "")
+	if err := r.reload(); err != nil || r.Current().Bootstrap.Archive != "" {
+		t.Errorf("got %v and the archive %q, want it removed", err, r.Current().Bootstrap.Archive)
+	}
+}
+
 func TestASettingFromTheStartDoesNotBlockLiveChanges(t *testing.T) {
 	r := newReloading(t)
 	r.text += "[notify]\nseverity = \"info\"\n"

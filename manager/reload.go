@@ -139,11 +139,13 @@ func (r *reloader) reload() error {
 }
 
 // newProblems returns the file's settings that cannot take effect, except those that the manager started with: they
-// must not block every other change.
+// must not block every other change. A message may name other keys, so it may change while the problem stays the same.
 func (r *reloader) newProblems(file *config.Config) error {
 	atStart := config.Problems(r.check(r.started))
 	isOld := func(p *config.Problem) bool {
-		return slices.ContainsFunc(atStart, func(old *config.Problem) bool { return *old == *p })
+		return slices.ContainsFunc(atStart, func(old *config.Problem) bool {
+			return old.Key == p.Key && old.Value == p.Value && old.Hint == p.Hint
+		})
 	}
 	return joinProblems(slices.DeleteFunc(config.Problems(r.check(file)), isOld))
 }

@@ -79,7 +79,7 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 	}
 	box.Must(t, b.StartMember(m))
 	journal := filepath.Join(m.Home, "manager.log")
-	const reported = "notify.webhook_file bootstrap.snapshot bootstrap.archive bootstrap.script bootstrap.genesis"
+	const reported = "notify.webhook_file bootstrap.archive bootstrap.snapshot bootstrap.script bootstrap.genesis"
 	for key := range strings.FieldsSeq(reported) {
 		want := regexp.MustCompile(key + ": (the program cannot be run: )?no such file")
 		b.Eventually(time.Minute, "an error about "+key, func(context.Context) error {
