@@ -119,7 +119,7 @@ func relaysWithoutBlocks(c *cluster) {
 	old.ends()
 	c.whileStopped(c.last, func() { c.put(iniOf(c.last), refusedByNodeos) })
 	none := c.alert("none_serving", "no_such_plugin")
-	c.put(iniOf(c.last), "")
+	c.put(iniOf(c.last), "# no settings\n")
 	none.ends()
 }
 

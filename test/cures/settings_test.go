@@ -42,7 +42,7 @@ func aWrongOverlay(c *cluster) {
 	c.up()
 	c.run("echo " + refusedByNodeos + " | roundtable config set --overlay -")
 	a := c.alert("configuration_failed", "overlay")
-	c.run("echo max-clients = 30 | roundtable config set --overlay - --wait")
+	c.run("echo max-clients = 30 | roundtable config set --overlay - --wait --yes")
 	a.ends()
 }
 
