@@ -67,6 +67,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
 		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{},
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
+		"MemberBackup":           wire.MemberBackup{},
 		"NodeHistory":            wire.NodeHistory{},
 		"SnapshotRestoreRequest": wire.SnapshotRestoreRequest{},
 		"RestoreRequest":         wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},

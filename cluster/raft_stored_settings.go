@@ -8,7 +8,7 @@ import (
 	"roundtable/fsm"
 )
 
-// HasLog reports whether a raft folder has a log file, even an empty one.
+// HasLog reports whether a raft folder has a log file, even an empty one. On error it says no: the start then fails.
 func HasLog(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, raftFile))
 	return err == nil

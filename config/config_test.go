@@ -185,7 +185,7 @@ func TestBadInput(t *testing.T) {
 		{name: "advertise half an address", flags: map[string]string{"manager.advertise": "10.0.0"}, key: "manager.advertise", message: "is not a host", hint: "without a port"},
 		{name: "a wildcard", flags: map[string]string{"sandbox": "false", "tls.hosts": "*.example.org"}, key: "tls.hosts", message: "is not a host", hint: "without wildcards"},
 		{name: "no TLS files", flags: map[string]string{"sandbox": "false"}, key: "tls.ca", message: "no such file", hint: "put the file there"},
-		{name: "no nodeos", flags: map[string]string{"node.path": "/nowhere/nodeos"}, key: "node.path", message: "cannot be started", hint: "full path"},
+		{name: "no nodeos", flags: map[string]string{"node.path": "/nowhere/nodeos"}, key: "node.path", message: "cannot be started", hint: "correct the path"},
 		{name: "bad fence", flags: map[string]string{"node.fence": "pause"}, key: "node.fence", message: "not a recognized value", hint: "only value is gate"},
 		{name: "bad level", flags: map[string]string{"manager.log_level": "loud"}, key: "manager.log_level", message: "not a recognized value", hint: "debug, info"},
 		{name: "stops too fast", flags: map[string]string{"node.stop_timeout": "1ms"}, key: "node.stop_timeout", message: "1s or more", hint: "2m"},

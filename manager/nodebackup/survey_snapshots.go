@@ -63,7 +63,7 @@ func givenSnapshots(dir string) (paths []string) {
 	return paths
 }
 
-// isRegularFile reports whether a path is known to lead to a file. Opening a pipe would block.
+// isRegularFile keeps out pipes, which would block. On error it says no, since nodeos could not open the path either.
 func isRegularFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()

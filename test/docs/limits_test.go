@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// documentedLimits maps the start of a row in limits.md to the constants behind its figures, in the row's order. A
+// documentedLimits maps the start of a row of the limits to the constants behind its figures, in the row's order. A
 // constant without a folder is in the folder of the one before it.
 var documentedLimits = map[string]string{
 	"`config.toml`, `run.toml`":    "config.maxFileSize",

@@ -114,7 +114,7 @@ func (s Stores) leavesForkDB(next Stores) bool {
 	return s.hasForkDBFolder() && !next.hasForkDBFolder() && !slices.Contains(next.WithData(), "blocks-dir")
 }
 
-// hasForkDBFolder reports whether blocks-dir is seen to have the fork database's folder, which every start creates.
+// hasForkDBFolder looks for the folder that every start creates. On error it says no: nodeos could not use it either.
 func (s Stores) hasForkDBFolder() bool {
 	_, err := os.Stat(filepath.Join(s["blocks-dir"], forkDBKind.subfolder))
 	return err == nil
