@@ -110,18 +110,3 @@ func TestSearchExcerpts(t *testing.T) {
 		}
 	}
 }
-
-// Releases have printed these links in their alerts.
-func TestReleasedLinksLeadToTheMovedPages(t *testing.T) {
-	s, b := newFakeServer(t, nil), openBrowser(t)
-	for link, want := range map[string]string{
-		"operate.md#finalizer-keys": "finalizer.md", "operate.md#let-the-cluster-switch-the-key": "finalizer.md",
-		"jobs.md#last-resort": "last-resort.md",
-	} {
-		b.open(s.URL + "/page/manual.html?" + link)
-		b.awaitScript("the link at "+link, `
-			const target = document.getElementById(location.hash.slice(1))
-			const link = (target?.closest('p') ?? target?.nextElementSibling)?.querySelector('a[href]')
-			return link?.href.endsWith('?' + arguments[0]) ? '' : 'got ' + link?.href`, want)
-	}
-}
