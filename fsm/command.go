@@ -12,9 +12,8 @@ import (
 // that can encode it (docs/design/cluster.md).
 const EntryVersion = 13
 
-// MinEntryVersion is the lowest entry version that a member must understand. The leader refuses to register older
-// members. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand
-// them.
+// MinEntryVersion is the lowest result of State.VersionInUse. It must not be raised, since that would change how old
+// logs replay. The version that members need is Floor.
 const MinEntryVersion = 4
 
 // Limits on a proposed entry, which keep the state small.
