@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,22 +64,17 @@ func Settle(dir string) error {
 	return durable.Sync(dir)
 }
 
+// readMark returns fs.ErrNotExist if a folder has no marker.
 func readMark(dir string) (mark, error) {
-	content, err := os.ReadFile(filepath.Join(dir, Marker))
-	if err != nil {
-		return mark{}, err
+	path := filepath.Join(dir, Marker)
+	m, found, err := durable.Load[mark](path)
+	if err == nil && !found {
+		return mark{}, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
-	var m mark
-	return m, json.Unmarshal(content, &m)
+	return m, err
 }
 
-func writeMark(dir string, m mark) error {
-	content, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	return durable.Write(filepath.Join(dir, Marker), append(content, '\n'))
-}
+func writeMark(dir string, m mark) error { return durable.Save(filepath.Join(dir, Marker), m) }
 
 type restorer struct {
 	m        *manifest

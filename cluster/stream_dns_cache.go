@@ -3,8 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net"
@@ -14,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/durable"
 	"roundtable/logkey"
 )
 
@@ -121,15 +120,11 @@ func (f *addressFile) save(known map[string]string, log *slog.Logger) {
 }
 
 func readAddresses(file string, log *slog.Logger) map[string]string {
-	known := map[string]string{}
-	b, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(b, &known)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	known, _, err := durable.Load[map[string]string](file)
+	if err != nil {
 		log.Warn("saved addresses are unreadable", "file", file, logkey.Err, err)
 	}
-	if known == nil { // the file contains null
+	if known == nil { // the file is missing or unreadable, or contains null
 		known = map[string]string{}
 	}
 	return known

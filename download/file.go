@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -123,11 +122,8 @@ func (f *fetch) mayKeepPart(err error) bool {
 // previousAttempt reads the state of an earlier attempt at the same file. Leftovers of any other download are deleted.
 // On error they are deleted too, which only costs time.
 func (f *fetch) previousAttempt() (n metadata, have int64) {
-	text, err := os.ReadFile(f.metadataPath())
-	if err == nil {
-		err = json.Unmarshal(text, &n)
-	}
-	if err != nil || n.Source != f.source || n.SHA256 != f.SHA256 {
+	n, found, err := durable.Load[metadata](f.metadataPath())
+	if err != nil || !found || n.Source != f.source || n.SHA256 != f.SHA256 {
 		f.discard()
 		return metadata{}, 0
 	}
@@ -264,11 +260,7 @@ func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	defer to.Close()
 	if have == 0 {
 		f.Step("truncate the part")
-		text, err := json.Marshal(n)
-		if err != nil {
-			return Broken(f.metadataPath(), err)
-		}
-		if err := durable.Write(f.metadataPath(), text); err != nil {
+		if err := durable.Save(f.metadataPath(), n); err != nil {
 			return Broken(f.metadataPath(), err)
 		}
 		f.Step("write the note")

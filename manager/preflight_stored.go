@@ -3,7 +3,6 @@ package manager
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -57,20 +56,15 @@ func foundingKeysOf(c *config.Config) foundingKeys {
 
 // readStartRecord returns nil if there is no usable record. The checks then ask the cluster's state, which is slower.
 func readStartRecord(c *config.Config) *startRecord {
-	text, err := os.ReadFile(filepath.Join(c.RaftDir(), startRecordFile))
-	var record startRecord
-	if err != nil || json.Unmarshal(text, &record) != nil {
+	record, found, _ := durable.Load[startRecord](filepath.Join(c.RaftDir(), startRecordFile))
+	if !found {
 		return nil
 	}
 	return &record
 }
 
 func (r startRecord) write(c *config.Config) error {
-	text, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return durable.Write(filepath.Join(c.RaftDir(), startRecordFile), append(text, '\n'))
+	return durable.Save(filepath.Join(c.RaftDir(), startRecordFile), r)
 }
 
 // hasStarted reports whether a manager has opened the home's raft folder.

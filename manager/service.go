@@ -3,9 +3,7 @@ package manager
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -120,8 +118,8 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 		}
 	}
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
-	text, err := os.ReadFile(w.markFile)
-	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
+	w.saved, _, _ = durable.Load[syncMark](w.markFile) // an unreadable mark proves nothing
+	if w.saved.At.Before(m.opts.Now()) {
 		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
@@ -132,12 +130,13 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 // serviceWatcher updates the verdict and the offer.Offer (what this member provides to clients and peers).
 type serviceWatcher struct {
 	*manager
-	judge    serving.Judge
-	offers   offerReader
-	stalls   stallWatch
-	markFile string
-	saved    syncMark
-	chain    string // the cluster's chain id, or ""
+	judge      serving.Judge
+	offers     offerReader
+	stalls     stallWatch
+	markFile   string
+	saved      syncMark // what markFile contains
+	saveFailed bool     // the last write of markFile failed
+	chain      string   // the cluster's chain id, or ""
 }
 
 func (w *serviceWatcher) run(ctx context.Context) error {
@@ -226,16 +225,19 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	return in
 }
 
+// saveMark writes the mark unless the file has it. The next call repeats a failed write, without another warning.
 func (w *serviceWatcher) saveMark() {
 	mark := syncMark{w.judge.Sync.Mark, w.chain}
-	if mark == w.saved {
+	if mark == w.saved && !w.saveFailed {
 		return
 	}
-	w.saved = mark
-	text, _ := json.Marshal(mark) // never fails
-	if err := durable.Write(w.markFile, text); err != nil {
+	err := durable.Save(w.markFile, mark)
+	if err == nil {
+		w.saved = mark
+	} else if !w.saveFailed {
 		w.log.Warn("cannot record that the node is synced; it will be rechecked after a reload", logkey.Err, err)
 	}
+	w.saveFailed = err != nil
 }
 
 // peers returns the members' reports, or nil before the cluster has opened.

@@ -2,9 +2,7 @@ package manager
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,26 +29,7 @@ const actorInit = "init"
 
 // KeepTokens stores the initial tokens in a founder's home, without their secrets.
 func KeepTokens(home string, tokens []fsm.Token) error {
-	b, err := json.MarshalIndent(tokens, "", "  ")
-	if err != nil {
-		return err
-	}
-	return durable.Write(filepath.Join(home, tokensFile), append(b, '\n'))
-}
-
-func readInitialTokens(home string) ([]fsm.Token, error) {
-	b, err := os.ReadFile(filepath.Join(home, tokensFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	var list []fsm.Token
-	if err == nil {
-		err = json.Unmarshal(b, &list)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("manager: %s: %w", tokensFile, err)
-	}
-	return list, nil
+	return durable.Save(filepath.Join(home, tokensFile), tokens)
 }
 
 // markTokensDue is called when this member founds the cluster.
@@ -66,7 +45,7 @@ func (m *manager) tokensDuePath() string { return filepath.Join(m.cfg.RaftDir(),
 // seedTokens adds the initial tokens to the state if this member has founded the cluster, and removes their file.
 // Adding a token is idempotent, so seeding can safely be interrupted at any point.
 func (m *manager) seedTokens() {
-	list, err := readInitialTokens(m.cfg.Manager.Home)
+	list, _, err := durable.Load[[]fsm.Token](filepath.Join(m.cfg.Manager.Home, tokensFile))
 	if err != nil {
 		m.log.Error("cannot read the initial tokens; the manager's local socket works without a token", "err", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"roundtable/durable"
 )
 
 // If notifications were off for maxAbsence or longer, the events of that period are skipped.
@@ -33,10 +35,7 @@ type savedState struct {
 
 // load restores a receiver. If the file is missing or damaged, or lacks the receiver, past events are skipped.
 func load(file, name string, now time.Time) *receiver {
-	var f savedFile
-	if text, err := os.ReadFile(file); err != nil || json.Unmarshal(text, &f) != nil {
-		f = savedFile{}
-	}
+	f, _, _ := durable.Load[savedFile](file)
 	if f.Receivers != nil {
 		f.savedState = f.Receivers[name]
 	}

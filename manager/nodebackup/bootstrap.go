@@ -3,11 +3,7 @@ package nodebackup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"time"
 
 	"roundtable/clock"
@@ -31,21 +27,6 @@ const (
 	bootstrapRetryDelay    = 2 * time.Second
 	maxBootstrapRetryDelay = 5 * time.Minute
 )
-
-// readJSON reads a file into v. A missing file leaves v unchanged.
-func readJSON(path string, v any) error {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, v)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
-}
 
 // holdForBootstrap blocks the node's start if it needs a bootstrap. On error the node is assumed to have data.
 func (s *starter) holdForBootstrap() (held bool) {

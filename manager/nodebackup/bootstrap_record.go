@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"slices"
@@ -30,7 +29,7 @@ const bootstrapRecordFile = "bootstrap.json"
 func (s *starter) bootstrapPath() string { return s.paths.Journal(bootstrapRecordFile) }
 
 func readBootstrapRecord(path string) (b bootstrapRecord, err error) {
-	err = readJSON(path, &b)
+	b, _, err = durable.Load[bootstrapRecord](path)
 	if errors.Is(err, fs.ErrPermission) {
 		return b, hint.With(err, "the home's owner must be able to read this file")
 	}
@@ -87,8 +86,7 @@ func (s *starter) markBootstrapApplied(label string) error {
 		return err
 	}
 	record.Applied = append(record.Applied, label)
-	text, _ := json.MarshalIndent(record, "", "  ") // cannot fail
-	if err := durable.Write(s.bootstrapPath(), append(text, '\n')); err != nil {
+	if err := durable.Save(s.bootstrapPath(), record); err != nil {
 		return err
 	}
 	s.step("note the bootstrap")

@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -34,6 +33,8 @@ type bucketRules struct {
 
 	mu  sync.Mutex
 	due []string // repositories waiting to be checked
+
+	unsaved bool // the last write of the file failed; owned by run's goroutine
 }
 
 // harmfulRule is an entry of HOME/backup/bucket-rules.json, which preserves the alert across restarts.
@@ -44,8 +45,8 @@ type harmfulRule struct {
 
 func openBucketRules(repos *repositories) *bucketRules {
 	b := &bucketRules{repos: repos, recheck: rulesRecheckInterval, wake: make(chan struct{}, 1)}
-	var found map[string]harmfulRule
-	if err := readJSON(b.path(), &found); err != nil { // the next backup finds them again
+	found, _, err := durable.Load[map[string]harmfulRule](b.path())
+	if err != nil { // the next backup finds them again
 		repos.log.Warn("cannot read the record of harmful lifecycle rules", logkey.Err, err)
 	}
 	b.found.Store(found)
@@ -81,7 +82,7 @@ func (b *bucketRules) run(ctx context.Context) {
 	for {
 		b.refresh(ctx)
 		var recheck <-chan time.Time
-		if len(b.found.Load()) > 0 {
+		if len(b.found.Load()) > 0 || b.unsaved {
 			recheck = time.After(b.recheck)
 		}
 		select {
@@ -116,13 +117,14 @@ func (b *bucketRules) refresh(ctx context.Context) {
 			now[name] = harmfulRule{URL: url, Finding: *f}
 		}
 	}
-	if maps.Equal(before, now) {
+	if maps.Equal(before, now) && !b.unsaved {
 		return
 	}
-	text, _ := json.MarshalIndent(now, "", "  ") // cannot fail
-	if err := durable.Write(b.path(), append(text, '\n')); err != nil {
+	err := durable.Save(b.path(), now)
+	if err != nil && !b.unsaved {
 		b.repos.log.Warn("cannot record the harmful lifecycle rules", logkey.Err, err)
 	}
+	b.unsaved = err != nil
 	b.found.Store(now)
 }
 

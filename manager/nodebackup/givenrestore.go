@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -61,34 +60,32 @@ func (g givenRestores) KeepSource(id, name, sha256 string) error {
 		return hint.New("the node is waiting for the source in [bootstrap], which would replace the snapshot",
 			"remove that source from config.toml (no reload is needed), and try again")
 	}
-	text, _ := json.Marshal(givenSource{name, sha256}) // cannot fail
-	return durable.Write(g.backups.sourcePath(id), text)
+	return durable.Save(g.backups.sourcePath(id), givenSource{name, sha256})
 }
 
 const localRestoreFile = "local-restore.json"
 
 // LoadLocal implements capability.RestoreStore.
 func (g givenRestores) LoadLocal() (o fsm.Operation, err error) {
-	err = readJSON(g.backups.paths.Journal(localRestoreFile), &o)
+	o, _, err = durable.Load[fsm.Operation](g.backups.paths.Journal(localRestoreFile))
 	return o, err
 }
 
 // SaveLocal implements capability.RestoreStore.
 func (g givenRestores) SaveLocal(o fsm.Operation) error {
-	text, _ := json.Marshal(o) // cannot fail
-	return durable.Write(g.backups.paths.Journal(localRestoreFile), text)
+	return durable.Save(g.backups.paths.Journal(localRestoreFile), o)
 }
 
 // fetchGiven downloads or copies a given snapshot, and checks what it can before nodeos loads it.
 func (b *backups) fetchGiven(
 	ctx context.Context, t operations.BackupTask, chain string, report progressFunc,
 ) (backup.Meta, error) {
-	var given givenSource
-	if err := readJSON(b.sourcePath(t.Backup), &given); err != nil || given.Name == "" {
+	given, _, err := durable.Load[givenSource](b.sourcePath(t.Backup))
+	if err != nil || given.Name == "" {
 		return backup.Meta{}, hint.New("this member no longer knows the snapshot's file or URL", "start the restore again")
 	}
 	path := b.givenPath(t.Backup)
-	err := b.unpackGiven(ctx, given, path, report)
+	err = b.unpackGiven(ctx, given, path, report)
 	if err == nil {
 		err = snapshotfile.Verify(path)
 	}

@@ -2,11 +2,7 @@ package nodebackup
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -121,33 +117,29 @@ func (b *backups) editReported(edit func(*reportedRecord)) {
 	b.reported.mu.Lock()
 	defer b.reported.mu.Unlock()
 	path := b.paths.Journal("reported.json")
-	saved, err := os.ReadFile(path)
-	if b.reported.record == nil {
-		b.reported.record = b.parseReported(saved, err)
+	saved, found, err := durable.Load[reportedRecord](path)
+	if err != nil && b.reported.record == nil {
+		b.log.Warn("cannot read for which backups post_hook has run", logkey.Err, err)
 	}
-	edit(b.reported.record)
-	text, _ := json.Marshal(b.reported.record) // cannot fail
-	if slices.Equal(text, saved) {
+	if b.reported.record == nil {
+		b.reported.record = b.firstReported(saved, found)
+	}
+	record := b.reported.record
+	edit(record)
+	if found && record.Since == saved.Since && slices.Equal(record.Backups, saved.Backups) {
 		return
 	}
-	if err := durable.Write(path, text); err != nil {
+	if err := durable.Save(path, record); err != nil {
 		b.log.Warn("cannot record for which backups post_hook has run", logkey.Err, err)
 	}
 }
 
-// parseReported returns the saved record. If there is none, or it is unreadable, a new one begins with this process.
-func (b *backups) parseReported(text []byte, err error) *reportedRecord {
+// firstReported returns a copy of the saved record. If none was found, a new one begins with this process.
+func (b *backups) firstReported(saved reportedRecord, found bool) *reportedRecord {
 	opened := b.reported.opened.UnixMilli()
-	record := new(reportedRecord)
-	if err == nil {
-		err = json.Unmarshal(text, record)
+	if !found {
+		return &reportedRecord{Since: opened}
 	}
-	if err == nil {
-		record.Since = min(record.Since, opened) // the clock may have been ahead
-		return record
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		b.log.Warn("cannot read for which backups post_hook has run", logkey.Err, err)
-	}
-	return &reportedRecord{Since: opened}
+	since := min(saved.Since, opened) // the clock may have been ahead
+	return &reportedRecord{Since: since, Backups: slices.Clone(saved.Backups)}
 }

@@ -1,11 +1,9 @@
 package nodebackup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"roundtable/backup"
@@ -76,16 +74,18 @@ func (b *backups) load(t operations.BackupTask) (*journal, error) {
 	return j, nil
 }
 
+// readJournal returns fs.ErrNotExist if there is no journal.
 func readJournal(path string) (*journal, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
+	j, found, err := durable.Load[journal](path)
+	switch {
+	case errors.Is(err, durable.ErrDamaged):
+		return nil, hint.With(err, "remove this file; the operation then starts over")
+	case err != nil:
 		return nil, fmt.Errorf("journal: %w", err)
+	case !found:
+		return nil, fmt.Errorf("journal: %s: %w", path, fs.ErrNotExist)
 	}
-	j := new(journal)
-	if err := json.Unmarshal(text, j); err != nil {
-		return nil, hint.With(fmt.Errorf("%s: %w", path, err), "remove this file; the operation then starts over")
-	}
-	return j, nil
+	return &j, nil
 }
 
 // readJournal reads a journal, and updates its paths in case the node's folders have moved since it was written.
@@ -120,8 +120,7 @@ func (j *journal) setSnapshot(path string) {
 
 // save writes a journal; op names the step for tests.
 func (b *backups) save(j *journal, op string) error {
-	text, _ := json.MarshalIndent(j, "", "  ") // cannot fail
-	if err := durable.Write(b.journalPath(j.Backup, j.Kind), append(text, '\n')); err != nil {
+	if err := durable.Save(b.journalPath(j.Backup, j.Kind), j); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	b.step(op)

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -64,8 +63,8 @@ func (s *starter) chainFolders() []string {
 // link no longer leads to that data; otherwise "". If the record is corrupt and the blocks or the state are missing,
 // it assumes that a mount is missing.
 func (s *starter) missingMountReason() string {
-	var record mountRecord
-	if readJSON(s.mountsPath(), &record) != nil {
+	record, _, err := durable.Load[mountRecord](s.mountsPath())
+	if err != nil {
 		if dirs := s.paths.Dirs(); hasFiles(dirs.Blocks) && hasFiles(dirs.State) {
 			return ""
 		}
@@ -131,7 +130,7 @@ func hasFiles(dir string) (found bool) {
 
 // checkMounts blocks the node's start while a file system is missing, and otherwise records the mount points.
 func (s *starter) checkMounts() error {
-	if err := readJSON(s.mountsPath(), new(mountRecord)); err != nil {
+	if _, _, err := durable.Load[mountRecord](s.mountsPath()); err != nil {
 		s.log.Warn("the record of the file systems of the node's data cannot be read", logkey.Err, err)
 	}
 	if text := s.missingMountReason(); text != "" {
@@ -148,7 +147,6 @@ func (s *starter) recordMounts() error {
 	if err != nil {
 		return err
 	}
-	var before mountRecord
 	now := mountRecord{}
 	for _, folder := range s.chainFolders() {
 		target := nodedirs.Resolve(folder)
@@ -156,9 +154,9 @@ func (s *starter) recordMounts() error {
 			now[folder] = folderMount{Real: target, Mount: point}
 		}
 	}
-	if readJSON(s.mountsPath(), &before) == nil && maps.Equal(before, now) {
+	before, _, err := durable.Load[mountRecord](s.mountsPath())
+	if err == nil && maps.Equal(before, now) {
 		return nil
 	}
-	text, _ := json.MarshalIndent(now, "", "  ") // cannot fail
-	return durable.Write(s.mountsPath(), append(text, '\n'))
+	return durable.Save(s.mountsPath(), now)
 }

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -234,13 +233,13 @@ func (s *starter) forgetReplays() {
 func (s *starter) replaysPath() string { return s.paths.Journal("replays.json") }
 
 func (s *starter) readReplays() (done []string, err error) {
-	if err := readJSON(s.replaysPath(), &done); err != nil {
+	done, _, err = durable.Load[[]string](s.replaysPath())
+	if err != nil {
 		return nil, hint.With(err, "remove this file, and the replay option in node.args")
 	}
 	return done, nil
 }
 
 func (s *starter) writeReplays(done []string) error {
-	text, _ := json.Marshal(done) // cannot fail
-	return durable.Write(s.replaysPath(), append(text, '\n'))
+	return durable.Save(s.replaysPath(), done)
 }

@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,10 +56,8 @@ func hasFileNamed(list []string, path string) bool {
 }
 
 // readRequest returns the zero value if the file is unreadable, so that no snapshot is treated as ours and deleted.
-func (b *backups) readRequest() (o snapshotRequest) {
-	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
-		return snapshotRequest{}
-	}
+func (b *backups) readRequest() snapshotRequest {
+	o, _, _ := durable.Load[snapshotRequest](b.paths.Journal("snapshot.json"))
 	return o
 }
 
@@ -69,8 +66,7 @@ func (b *backups) updateRequest(change func(*snapshotRequest)) error {
 	defer b.mu.Unlock()
 	o := b.readRequest()
 	change(&o)
-	text, _ := json.Marshal(o) // cannot fail
-	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
+	return durable.Save(b.paths.Journal("snapshot.json"), o)
 }
 
 func (b *backups) collectSnapshots(ctx context.Context) {

@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -114,7 +113,8 @@ func (d diskSpace) reportedSize() int64 {
 
 // rememberedSize returns the state's size as last recorded. On error it is 0, which means unknown.
 func (d diskSpace) rememberedSize() (bytes int64) {
-	if readJSON(d.paths.Journal(stateSizeFile), &bytes) != nil || bytes < 0 || bytes > maxBytes {
+	bytes, _, err := durable.Load[int64](d.paths.Journal(stateSizeFile))
+	if err != nil || bytes < 0 || bytes > maxBytes {
 		return 0
 	}
 	return bytes
@@ -127,7 +127,7 @@ func (d diskSpace) rememberSize() error {
 	if now == 0 || max(now-before, before-now) <= before/100 {
 		return nil
 	}
-	return durable.Write(d.paths.Journal(stateSizeFile), fmt.Appendln(nil, now))
+	return durable.Save(d.paths.Journal(stateSizeFile), now)
 }
 
 // ownSnapshotSize returns the size of the node's newest local snapshot, or 0.

@@ -258,18 +258,14 @@ const keptFile = "kept.json"
 
 // openConfigs reads the folder, which need not exist.
 func openConfigs(dir string) (*configs, error) {
-	c := &configs{dir: dir}
-	text, err := os.ReadFile(filepath.Join(dir, keptFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
-	} else if err != nil {
+	index, _, err := durable.Load[configIndex](filepath.Join(dir, keptFile))
+	if errors.Is(err, durable.ErrDamaged) {
+		return nil, hint.With(err, "remove it; the node then starts with the configuration on disk")
+	}
+	if err != nil {
 		return nil, fmt.Errorf("configurations: %w", err)
 	}
-	if err := json.Unmarshal(text, &c.configIndex); err != nil {
-		return nil, hint.With(fmt.Errorf("%s: %w", filepath.Join(dir, keptFile), err),
-			"remove it; the node then starts with the configuration on disk")
-	}
-	return c, nil
+	return &configs{dir: dir, configIndex: index}, nil
 }
 
 // update applies a change to c.configIndex, persisting it first.
@@ -279,8 +275,7 @@ func (c *configs) update(change func(*configIndex)) error {
 	if next.same(c.configIndex) {
 		return nil
 	}
-	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail
-	if err := durable.Write(filepath.Join(c.dir, keptFile), append(text, '\n')); err != nil {
+	if err := durable.Save(filepath.Join(c.dir, keptFile), next); err != nil {
 		return fmt.Errorf("configurations: %w", err)
 	}
 	c.configIndex = next

@@ -3,10 +3,6 @@ package nodeupdate
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -155,15 +151,14 @@ func (u *Updater) stabilityPath() string { return filepath.Join(u.configs.dir, s
 // loadStability reads the record left by an earlier process. If it is unreadable, the node is unproven again.
 func (u *Updater) loadStability() {
 	s := &u.stability
-	text, err := os.ReadFile(u.stabilityPath())
-	if err == nil {
-		err = json.Unmarshal(text, &s.record)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	record, _, err := durable.Load[runRecord](u.stabilityPath())
+	if err != nil {
 		u.Log.Warn("cannot read the record of the node's crashes", logkey.Err, err)
-		s.record = runRecord{Setup: "unknown"}
+		record = runRecord{Setup: "unknown"}
 	}
-	s.saved, s.report = s.record, s.record.report(time.Time{}, u.Now())
+	s.record = record
+	s.saved = record
+	s.report = record.report(time.Time{}, u.Now())
 }
 
 // Stability returns how the node has performed with its version and configuration. It does not block.
@@ -257,8 +252,7 @@ func (u *Updater) watchStability(ctx context.Context) {
 	for u.Node.Supervisor != nil && ctx.Err() == nil {
 		_, changed := u.Node.Supervisor.Watch()
 		if record := u.observeRun(); record != u.stability.saved {
-			text, _ := json.Marshal(record) // cannot fail
-			err := durable.Write(u.stabilityPath(), append(text, '\n'))
+			err := durable.Save(u.stabilityPath(), record)
 			if err == nil {
 				u.stability.saved = record
 			} else if !failed {

@@ -2,7 +2,6 @@ package nodeupdate
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,25 +47,18 @@ const votesFile = "votes.json"
 
 // openVotes reads the file. A home without one is new or from an older release, so nodeos' record is trusted.
 func openVotes(home string) (*votes, error) {
-	v := &votes{path: filepath.Join(home, votesFile)}
-	text, err := os.ReadFile(v.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return v, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &v.keys)
-	}
+	path := filepath.Join(home, votesFile)
+	keys, _, err := durable.Load[map[string]voteRecord](path)
 	if err != nil {
-		return nil, hint.With(fmt.Errorf("%s: %w", v.path, err),
+		return nil, hint.With(err,
 			"if finalizers/safety.dat in nodeos' data belongs to this node and is up to date, "+
 				"remove this file; it will be recreated")
 	}
-	return v, nil
+	return &votes{path: path, keys: keys}, nil
 }
 
 func (v *votes) write(keys map[string]voteRecord) error {
-	text, _ := json.MarshalIndent(keys, "", "  ") // cannot fail
-	if err := durable.Write(v.path, append(text, '\n')); err != nil {
+	if err := durable.Save(v.path, keys); err != nil {
 		return fmt.Errorf("votes: %w", err)
 	}
 	v.keys = keys

@@ -427,11 +427,7 @@ func (h *Home) verifyStaged(ctx context.Context, dir string, req Request, s *Sta
 	if s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag); err != nil {
 		return err
 	}
-	text, err := json.MarshalIndent(s, "", "  ")
-	if err == nil {
-		err = durable.Write(filepath.Join(dir, stagedName), append(text, '\n'))
-	}
-	if err != nil {
+	if err := durable.Save(filepath.Join(dir, stagedName), s); err != nil {
 		return homeError(dir, err)
 	}
 	h.step("note where it came from")

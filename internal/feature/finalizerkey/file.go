@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -41,8 +40,7 @@ type Public struct {
 }
 
 func (p Public) save(home string) error {
-	text, _ := json.Marshal(p) // cannot fail
-	return durable.Write(filepath.Join(home, publicFile), text)
+	return durable.Save(filepath.Join(home, publicFile), p)
 }
 
 // Exists reports whether a home contains File. If that cannot be determined, it returns true. On error, therefore, no
@@ -82,9 +80,8 @@ func Generate(home string) error {
 // Generated returns the key that was generated for a home, if any. On error there is none: the manager then still
 // refuses a template that drops a key in use.
 func Generated(home string) (p Public, ok bool) {
-	text, err := os.ReadFile(filepath.Join(home, publicFile))
-	ok = err == nil && json.Unmarshal(text, &p) == nil && p.Key != ""
-	return p, ok
+	p, _, err := durable.Load[Public](filepath.Join(home, publicFile))
+	return p, err == nil && p.Key != ""
 }
 
 // Dropped returns the previous template's line with a home's generated key, if the next template would leave the node

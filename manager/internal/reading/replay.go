@@ -2,11 +2,7 @@ package reading
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -49,6 +45,7 @@ type replayPlanner struct {
 	notBefore time.Time
 	limit     int // at the last check
 	replayed  []wire.BlockRange
+	unsaved   bool // the last write of replayed failed
 }
 
 // plan returns the gaps to replay now, oldest first.
@@ -106,6 +103,9 @@ func (r *Reading) replayGaps(ctx context.Context, n Node) {
 		if gaps := p.plan(in); len(gaps) > 0 {
 			r.replay(ctx, &p, gaps)
 		}
+		if p.unsaved {
+			r.writeReplayed(&p)
+		}
 	})
 }
 
@@ -124,7 +124,7 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 			p.replayed = slices.DeleteFunc(slices.Clone(p.gaps), func(g wire.BlockRange) bool {
 				return g.From < from && !p.hadReplay(g)
 			})
-			r.writeReplayed(p.replayed)
+			r.writeReplayed(p)
 			break
 		}
 		if obstacle == nil {
@@ -138,19 +138,18 @@ func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.Bloc
 
 // readReplayed returns nothing for a corrupt file, which costs one more replay at most.
 func (r *Reading) readReplayed() (gaps []wire.BlockRange) {
-	text, err := os.ReadFile(filepath.Join(r.dir, replayedFile))
-	if err == nil {
-		err = json.Unmarshal(text, &gaps)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	gaps, _, err := durable.Load[[]wire.BlockRange](filepath.Join(r.dir, replayedFile))
+	if err != nil {
 		r.cfg.Log.Warn("cannot read which gaps were replayed", logkey.Err, err)
 	}
 	return gaps
 }
 
-func (r *Reading) writeReplayed(gaps []wire.BlockRange) {
-	text, _ := json.Marshal(gaps) // cannot fail
-	if err := durable.Write(filepath.Join(r.dir, replayedFile), append(text, '\n')); err != nil {
+// writeReplayed saves p.replayed. It logs only the first of a series of failures.
+func (r *Reading) writeReplayed(p *replayPlanner) {
+	err := durable.Save(filepath.Join(r.dir, replayedFile), p.replayed)
+	if err != nil && !p.unsaved {
 		r.cfg.Log.Warn("cannot record which gaps were replayed", logkey.Err, err)
 	}
+	p.unsaved = err != nil
 }

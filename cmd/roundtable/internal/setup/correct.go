@@ -3,10 +3,8 @@ package setup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,12 +33,9 @@ type attempt struct {
 	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the tokens that init printed
 }
 
-func readAttempt(home string) (a attempt, err error) {
-	text, err := os.ReadFile(filepath.Join(home, firststart.MarkFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return a, nil
-	}
-	return a, cmp.Or(err, json.Unmarshal(text, &a))
+func readAttempt(home string) (attempt, error) {
+	a, _, err := durable.Load[attempt](filepath.Join(home, firststart.MarkFile))
+	return a, err
 }
 
 // updateAttempt changes or creates a home's marker file. The manager must be stopped, since it could remove the marker.
@@ -50,8 +45,7 @@ func updateAttempt(home string, change func(*attempt)) error {
 		return err
 	}
 	change(&a)
-	text, _ := json.Marshal(a) // cannot fail
-	return durable.Write(filepath.Join(home, firststart.MarkFile), text)
+	return durable.Save(filepath.Join(home, firststart.MarkFile), a)
 }
 
 // installPending creates a home, or recreates the parts affected by options or files that have changed since the last

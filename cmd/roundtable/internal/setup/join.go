@@ -3,10 +3,8 @@ package setup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -131,17 +129,16 @@ func (m homeSpec) withInvitation(join security.Join) homeSpec {
 // joinOnce joins the cluster, or reuses the response that an interrupted run saved.
 func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, key []byte) (wire.Joined, error) {
 	file := filepath.Join(m.home, firststart.JoinedFile)
-	var j wire.Joined
-	switch b, err := os.ReadFile(file); {
-	case err == nil:
-		if err := json.Unmarshal(b, &j); err != nil || j.ID != join.Member {
-			return j, exit.New(exit.Failed, file+" is not the response for "+join.Member,
-				"remove it and the tls folder, then use a new join string")
-		}
+	j, found, err := durable.Load[wire.Joined](file)
+	switch {
+	case errors.Is(err, durable.ErrDamaged), found && j.ID != join.Member:
+		return j, exit.New(exit.Failed, file+" is not the response for "+join.Member,
+			"remove it and the tls folder, then use a new join string")
+	case err != nil:
+		return j, err
+	case found:
 		host.printf("continuing with the response that %s received earlier", join.Member)
 		return j, nil
-	case !errors.Is(err, fs.ErrNotExist):
-		return j, err
 	}
 	csr, err := security.RequestFor(key, join.Member, m.sans())
 	if err != nil {
@@ -151,11 +148,7 @@ func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, ke
 	if j, err = sendJoin(ctx, host, join, request); err != nil {
 		return j, err
 	}
-	b, err := json.Marshal(j)
-	if err != nil {
-		return j, err
-	}
-	return j, durable.Write(file, b) // 0600: it contains the gossip key
+	return j, durable.Save(file, j) // 0600: it contains the gossip key
 }
 
 // sendJoin tries the members listed in the join string in turn until one gives a definite answer. The invitation is

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -77,7 +76,7 @@ func (a *Archive) Sync() error {
 		return err
 	}
 	a.syncedSegment = saved.End.Segment
-	data, err := json.Marshal(saved)
+	data, err := json.Marshal(saved) // durable.Save would give every number of every entry its own line
 	if err != nil {
 		return err
 	}
@@ -167,16 +166,12 @@ func (a *Archive) validForStop(e *entry) bool {
 
 func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 	path := filepath.Join(a.config.Dir, checkpointName)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return saved, nil
+	saved, found, err := durable.Load[checkpoint](path)
+	if errors.Is(err, durable.ErrDamaged) {
+		return saved, fmt.Errorf("%w; remove it, and the reader will rebuild it from its blocks and the store", err)
 	}
-	if err != nil {
+	if err != nil || !found {
 		return saved, err
-	}
-	if err := json.Unmarshal(data, &saved); err != nil {
-		return saved, fmt.Errorf("%s is damaged: %w; remove it, and the reader will rebuild it from its blocks and the store",
-			path, err)
 	}
 	if saved.Version != checkpointVersion {
 		return saved, fmt.Errorf("%s has version %d, but this release reads version %d: upgrade Roundtable",

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -84,18 +83,15 @@ func diskFailure(at position, cause error) *Failure {
 
 // loadFailure returns nil if the previous process did not fail.
 func (f Folder) loadFailure() *Failure {
-	var failure Failure
-	if data, err := os.ReadFile(f.path(failureName)); err == nil && json.Unmarshal(data, &failure) == nil {
-		return &failure
-	}
-	return nil
+	failure, _, _ := durable.Load[*Failure](f.path(failureName))
+	return failure
 }
 
 // saveFailure ignores errors, since the disk may be full. The next process then rediscovers the failure.
 func (f Folder) saveFailure(failure *Failure) {
 	if failure == nil {
 		_ = os.Remove(f.path(failureName))
-	} else if data, err := json.Marshal(failure); err == nil {
-		_ = durable.Write(f.path(failureName), data)
+	} else {
+		_ = durable.Save(f.path(failureName), failure)
 	}
 }
