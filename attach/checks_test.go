@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // planDetach returns the lines of the question, or the refusal.
@@ -322,7 +322,7 @@ func TestTheQuestionSaysWhatComesBack(t *testing.T) {
 }
 
 func TestDifferencesShowNoSecret(t *testing.T) {
-	old, err := options.Parse(`p2p-peer-address = a:1
+	old, err := nodeargs.ParseINI(`p2p-peer-address = a:1
 p2p-peer-address = b:1
 chain-state-db-size-mb = 1024
 signature-provider = PUB_BLS_old=KEY:hush
@@ -331,7 +331,7 @@ my-plugin-token = hush
 plugin = eosio::chain_api_plugin
 `)
 	must(t, err)
-	running, err := options.Parse(`p2p-peer-address = b:1
+	running, err := nodeargs.ParseINI(`p2p-peer-address = b:1
 p2p-peer-address = c:1
 chain-state-db-size-mb = 1024
 signature-provider = PUB_BLS_new=KEY:hush
@@ -371,7 +371,7 @@ func TestAProviderWithoutItsPrivateKeyIsRefused(t *testing.T) {
 		"K1=KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest": true,
 		"K2=KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest": false,
 	} {
-		setup := oldSetup{settings: []options.Setting{{Key: "signature-provider", Value: m.concrete(provider)}}}
+		setup := oldSetup{settings: []nodeargs.Setting{{Key: "signature-provider", Value: m.concrete(provider)}}}
 		err := setup.checkProviders(t.Context(), &Record{}, func(string) bool { return true })
 		if (err == nil) != works {
 			t.Errorf("%s: got %v, want it to work: %t", provider, err, works)

@@ -8,7 +8,6 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/redact"
-	"roundtable/node/options"
 )
 
 // uncomparedOptions always differ, because the manager sets them. The checks cover those that matter.
@@ -19,7 +18,7 @@ var uncomparedOptions = []string{
 
 // differences describes how the old node's configuration differs from the running one, one option a line. It shows no
 // value that may be secret.
-func differences(old oldSetup, running []options.Setting) (lines []string) {
+func differences(old oldSetup, running []nodeargs.Setting) (lines []string) {
 	before := comparedValues(old.settings)
 	now := comparedValues(running)
 	names := slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(now)))
@@ -51,7 +50,7 @@ func differences(old oldSetup, running []options.Setting) (lines []string) {
 	return lines
 }
 
-func comparedValues(settings []options.Setting) map[string][]string {
+func comparedValues(settings []nodeargs.Setting) map[string][]string {
 	values := map[string][]string{}
 	for _, s := range settings {
 		isManagerPlugin := s.Key == "plugin" && slices.Contains(implicitPlugins, strings.TrimPrefix(s.Value, "eosio::"))
@@ -71,7 +70,7 @@ func comparedValues(settings []options.Setting) map[string][]string {
 var implicitPlugins = append([]string{"chain_plugin", "producer_plugin", "net_plugin"}, managerPlugins...)
 
 // finalizerKeys returns the public BLS keys in the signature-provider settings.
-func finalizerKeys(settings []options.Setting) (keys []string) {
+func finalizerKeys(settings []nodeargs.Setting) (keys []string) {
 	for _, provider := range nodeargs.Values(settings, "signature-provider") {
 		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") {
 			keys = append(keys, key)

@@ -12,7 +12,6 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
-	"roundtable/node/options"
 	"roundtable/node/running"
 	"roundtable/textfile"
 )
@@ -116,7 +115,7 @@ func (m *move) probeOldNode(ctx context.Context, head *uint32) (isServing bool) 
 }
 
 // oldSettings reads the config.ini that the old node would start with. The operator may have edited it since attach.
-func (r *Record) oldSettings() ([]options.Setting, error) {
+func (r *Record) oldSettings() ([]nodeargs.Setting, error) {
 	if r.Config == "" {
 		return nil, nil
 	}
@@ -134,7 +133,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	return all, nil
 }
 
-func startsPaused(all []options.Setting) (paused bool) {
+func startsPaused(all []nodeargs.Setting) (paused bool) {
 	for _, s := range all {
 		if s.Key == "pause-on-startup" {
 			paused, _ = nodeargs.Bool(s.Value)
@@ -145,7 +144,7 @@ func startsPaused(all []options.Setting) (paused bool) {
 }
 
 // signingKeys returns the public block-signing keys in the signature-provider settings.
-func signingKeys(all []options.Setting) (keys []string) {
+func signingKeys(all []nodeargs.Setting) (keys []string) {
 	for _, s := range all {
 		public, _, _ := strings.Cut(s.Value, "=")
 		if s.Key == "signature-provider" && !strings.HasPrefix(public, "PUB_BLS_") {

@@ -12,12 +12,11 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
-	"roundtable/node/options"
 )
 
 // oldSetup is what the old node would start with now. The operator may have changed any of it since attach.
 type oldSetup struct {
-	settings []options.Setting // from config.ini
+	settings []nodeargs.Setting // from config.ini
 	line     startLine
 	accounts []string
 	keys     []string // public block-signing keys
@@ -69,11 +68,11 @@ func (s *System) readOldSetup(ctx context.Context, r *Record) (setup oldSetup, e
 
 	given := slices.Clone(setup.settings)
 	for _, address := range captures(text, peerText) {
-		given = append(given, options.Setting{Key: "p2p-peer-address", Value: address})
+		given = append(given, nodeargs.Setting{Key: "p2p-peer-address", Value: address})
 	}
 	for _, list := range captures(text, peerVariable) {
 		for _, address := range addressText.FindAllString(list, -1) {
-			given = append(given, options.Setting{Key: "p2p-peer-address", Value: address})
+			given = append(given, nodeargs.Setting{Key: "p2p-peer-address", Value: address})
 		}
 	}
 	setup.peers = slices.Compact(slices.Sorted(slices.Values(dialedPeers(given))))

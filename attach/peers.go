@@ -11,7 +11,6 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // checkPeers makes sure that the next node would receive blocks: one of its peers accepts connections, or a node
@@ -128,7 +127,7 @@ func (m *move) keepsP2PPort(setup oldSetup) bool {
 	if own == nil {
 		return false
 	}
-	ports := func(settings []options.Setting) (all []string) {
+	ports := func(settings []nodeargs.Setting) (all []string) {
 		for _, address := range nodeargs.Values(settings, option) {
 			_, port, _ := netaddr.Split(address)
 			all = append(all, port)
@@ -163,7 +162,7 @@ func hasOutsideCaller(ctx context.Context, connections []node.Connection, member
 }
 
 // dialedPeers returns the addresses from which a node with these settings asks for blocks.
-func dialedPeers(settings []options.Setting) (peers []string) {
+func dialedPeers(settings []nodeargs.Setting) (peers []string) {
 	addresses := nodeargs.Peers(settings)
 	for _, value := range nodeargs.Values(settings, "p2p-auto-bp-peer") { // ACCOUNT,HOST:PORT
 		_, address, _ := strings.Cut(value, ",")

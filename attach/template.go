@@ -10,7 +10,6 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node"
 	"roundtable/node/k1"
-	"roundtable/node/options"
 	"roundtable/node/running"
 )
 
@@ -79,7 +78,7 @@ func (c *converter) convert(text string) error {
 		given[i].Key = nodeargs.FullNameIn(g.Key, maps.Keys(c.usage)) // this build may have other options
 	}
 	overridden := func(key string) bool {
-		return !nodeargs.Composes(key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == key })
+		return !nodeargs.Composes(key) && slices.ContainsFunc(given, func(g nodeargs.Setting) bool { return g.Key == key })
 	}
 	for line := range strings.SplitSeq(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n") {
 		parsed, err := nodeargs.ParseINI(line)
@@ -115,7 +114,7 @@ func (c *converter) convert(text string) error {
 	return nil
 }
 
-func (c *converter) convertArgument(g options.Setting) error {
+func (c *converter) convertArgument(g nodeargs.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):
 		return nil
@@ -132,7 +131,7 @@ func (c *converter) convertArgument(g options.Setting) error {
 }
 
 // convertSetting converts a setting; line is its original text.
-func (c *converter) convertSetting(s options.Setting, line string) error {
+func (c *converter) convertSetting(s nodeargs.Setting, line string) error {
 	switch {
 	case slices.Contains(oneTimeOptions, s.Key):
 		c.s.drop("--%s: it is a one-time option", s.Key)
@@ -169,7 +168,7 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 
 // file parses a setting that names a socket or an input file. It returns the text before the path, the path, and the
 // list to add it to. Relative paths are resolved against the data directory.
-func (c *converter) file(s options.Setting) (prefix, path string, list *[]string) {
+func (c *converter) file(s nodeargs.Setting) (prefix, path string, list *[]string) {
 	switch s.Key {
 	case "unix-socket-path", "state-history-unix-socket-path":
 		return "", s.Value, &c.s.sockets

@@ -12,7 +12,6 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/antelope/nodeargs"
-	"roundtable/node/options"
 )
 
 // The model runs in virtual time. It has real files, and simulated processes, commands, members and blocks. This file
@@ -60,7 +59,7 @@ type fakeProcess struct {
 	started, up, end time.Time    // end is zero until it gets SIGTERM, or is bound to fail
 	refuses          bool         // it will not come up
 	paused           bool
-	settings         []options.Setting
+	settings         []nodeargs.Setting
 	stuckAt          int // if none of its peers works: the number of blocks that it has
 }
 
@@ -218,7 +217,7 @@ func (w *world) own() *fakeProcess { return w.find(func(p *fakeProcess) bool { r
 // startOld starts nodeos with whatever config.ini there is.
 func (w *world) startOld(data string) *fakeProcess {
 	text, _ := os.ReadFile(w.config)
-	all, err := options.Parse(string(text))
+	all, err := nodeargs.ParseINI(string(text))
 	refuses := err != nil || strings.Contains(string(text), "managed-by-roundtable") || data == w.data && (w.dirty || w.inUse()) ||
 		data != w.data && w.old() != nil // its ports are taken
 	p := &fakeProcess{data: data, settings: all, paused: startsPaused(all), refuses: refuses}
@@ -343,7 +342,7 @@ func (w *world) manage(now time.Time) {
 		}
 	case w.own() == nil && !w.inUse() && w.reserved == nil && w.attempts < 3:
 		p, startup := &fakeProcess{data: w.data, managed: true, refuses: w.dirty || w.Node == "fails"}, 2*time.Second
-		p.settings, _ = options.Parse(w.ini)
+		p.settings, _ = nodeargs.ParseINI(w.ini)
 		if w.Node == "slow" {
 			startup = 100 * time.Second
 		}

@@ -140,9 +140,6 @@ func TestDamageIsToldWhole(t *testing.T) {
 	if err := r.Readback(t.Context(), "one", nil); !errors.As(err, &damage) {
 		t.Error(err)
 	}
-	if err := r.Whole(t.Context(), "one"); !errors.As(err, &damage) || len(damage.Objects) != 2 {
-		t.Error(err)
-	}
 	// A new backup does not refer to objects that are missing or have changed size.
 	commitBackup(t, r, "two", backup.Source{Dir: smallFiles(), Meta: meta("a"), Bases: []string{"one"}})
 	if err := r.Verify(t.Context(), "two", nil); err != nil {

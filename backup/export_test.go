@@ -16,6 +16,9 @@ var ErrVanished = errVanished
 // SetPass bounds how many entries a check holds in memory.
 func (r *Repository) SetPass(n int) { r.entriesPerPass = n }
 
+// Encrypted reports whether the repository is encrypted.
+func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
+
 // SumOf returns an object's checksum in hex.
 func SumOf(b []byte) string { return sumOf(b).String() }
 

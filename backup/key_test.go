@@ -124,7 +124,6 @@ func TestOtherChain(t *testing.T) {
 	for name, f := range map[string]func() error{
 		"verify":   func() error { return r.Verify(t.Context(), "three", nil) },
 		"readback": func() error { return r.Readback(t.Context(), "three", nil) },
-		"whole":    func() error { return r.Whole(t.Context(), "three") },
 		"commit":   func() error { _, err := r.Commit(t.Context(), "three"); return err },
 		"info":     func() error { _, err := r.Info(t.Context(), "three"); return err },
 		"restore":  func() error { _, err := r.Restore(t.Context(), "three", t.TempDir(), nil); return err },

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/urlmask"
 	"roundtable/internal/lib/userpath"
-	"roundtable/node/options"
 )
 
 // Config is one manager's configuration. The toml tags are the keys of config.toml, and the change tags are their
@@ -407,7 +407,7 @@ func (c *Config) RaftAddr() string { return c.advertisedAddr(c.Manager.Raft) }
 func (c *Config) GossipAddr() string { return c.advertisedAddr(c.Manager.Gossip) }
 
 // P2PAddr returns the node's advertised p2p host:port.
-func (c *Config) P2PAddr() string { return c.advertisedAddr(options.HostPort(c.Node.P2P)) }
+func (c *Config) P2PAddr() string { return c.advertisedAddr(netaddr.HostPort(c.Node.P2P)) }
 
 // APIURL returns the advertised URL of this member's API.
 func (c *Config) APIURL() string {

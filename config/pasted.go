@@ -10,9 +10,9 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/stuck"
 	"roundtable/internal/lib/tomlfile"
-	"roundtable/node/options"
 	"roundtable/textfile"
 )
 
@@ -137,7 +137,7 @@ func (c *Config) checkPasted(found *problems) {
 
 // isMoreThanAnAddress is true for a whole line of a config.ini, for example.
 func isMoreThanAnAddress(address string) bool {
-	host, _, _ := options.SplitEndpoint(address)
+	host, _, _ := netaddr.Split(address)
 	return strings.ContainsAny(host, ` ="'`)
 }
 

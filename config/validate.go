@@ -22,9 +22,9 @@ import (
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/lib/fileaccess"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/node"
-	"roundtable/node/options"
 	"roundtable/node/versions"
 	"roundtable/security"
 )
@@ -150,7 +150,7 @@ func (c *Config) checkManager(found *problems) {
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
 	if c.HasNode() {
-		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, options.HostPort(c.Node.P2P)
+		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, netaddr.HostPort(c.Node.P2P)
 		c.checkP2P(found)
 	}
 	if c.Manager.AgentCheck != "" {

@@ -30,7 +30,7 @@ func newTestWire(t *testing.T, latency time.Duration, loss float64) *testWire {
 	if x.server, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
-	port, err := freePort()
+	port, err := FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -316,7 +316,7 @@ func TestCallerOfAConnection(t *testing.T) {
 // TestWireMute: a muted node receives nothing on its open connections, but can still send, and receives on new ones.
 func TestWireMute(t *testing.T) {
 	x := newTestWire(t, 0, 0)
-	port, err := freePort()
+	port, err := FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}

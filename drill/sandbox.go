@@ -252,7 +252,7 @@ func (s *Sandbox) setUp() error {
 			}
 		}
 		if s.opts.Keosd {
-			port, err := freePort()
+			port, err := FreePort()
 			if err != nil {
 				return err
 			}

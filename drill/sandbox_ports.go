@@ -8,14 +8,15 @@ import (
 
 func reservePorts(list ...*int) (err error) {
 	for _, port := range list {
-		if *port, err = freePort(); err != nil {
+		if *port, err = FreePort(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func freePort() (int, error) {
+// FreePort returns a loopback port that is free for TCP and UDP, and that no sandbox uses.
+func FreePort() (int, error) {
 	port, err := freeport.Reserve()
 	if err != nil {
 		return 0, fmt.Errorf("drill: %w", err)

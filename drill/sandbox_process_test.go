@@ -13,7 +13,7 @@ import (
 
 // TestProbedPortStaysFree: other sandboxes start processes while one probes for its ports.
 func TestProbedPortStaysFree(t *testing.T) {
-	port, err := freePort()
+	port, err := FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,9 +15,9 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/internal/feature/serving"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/textlimit"
 	"roundtable/logkey"
-	"roundtable/node/options"
 	"roundtable/security"
 )
 
@@ -90,7 +90,7 @@ func (m *manager) hasCAKey() *bool {
 
 // announcedAddress returns the address that nodeos advertises to its peers when it listens on an endpoint.
 func announcedAddress(endpoint string) string {
-	host, port, _ := options.SplitEndpoint(endpoint)
+	host, port, _ := netaddr.Split(endpoint)
 	if name, err := os.Hostname(); err == nil && (host == "" || host == "0.0.0.0" || host == "[::]") {
 		host = name
 	}

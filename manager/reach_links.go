@@ -12,7 +12,6 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // nodeos does not report where a peer gets its blocks, so each member reports who dialed whom, and whether its
@@ -116,7 +115,7 @@ func (in linkInput) answers() map[string]responder {
 	answers := map[string]responder{}
 	for _, peer := range nodeargs.Peers(in.settings) {
 		if !strings.Contains(peer, ":trx") {
-			address := options.HostPort(peer)
+			address := netaddr.HostPort(peer)
 			answers[address] = in.answerAt(address)
 		}
 	}
@@ -129,7 +128,7 @@ func (in linkInput) answerAt(address string) responder {
 		return byMember
 	}
 	for _, dial := range in.connections {
-		if dial.Peer == "" || options.HostPort(dial.Peer) != address {
+		if dial.Peer == "" || netaddr.HostPort(dial.Peer) != address {
 			continue
 		}
 		for _, c := range in.connections {
@@ -167,8 +166,8 @@ func satisfiesDial(c, dial node.Connection) bool {
 	if dial.Peer == "" || c.Peer != "" {
 		return dial.Peer != "" && c.Peer == dial.Peer
 	}
-	host, port, _ := options.SplitEndpoint(dial.Peer)
-	announcedHost, announcedPort, _ := options.SplitEndpoint(c.Address())
+	host, port, _ := netaddr.Split(dial.Peer)
+	announcedHost, announcedPort, _ := netaddr.Split(c.Address())
 	ip := net.ParseIP(c.RemoteIP)
 	sameIP := ip != nil && !ip.IsLoopback() && (ip.Equal(net.ParseIP(host)) || ip.Equal(net.ParseIP(dial.RemoteIP)))
 	return port == announcedPort && (host == announcedHost || sameIP)
@@ -187,8 +186,8 @@ func (a memberAddress) matches(c node.Connection) bool {
 		return true
 	}
 	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
-	_, port, _ := options.SplitEndpoint(c.Address())
-	return options.HostPort(c.Address()) == a.p2p || addressTag(options.HostPort(announced)) == a.announced ||
+	_, port, _ := netaddr.Split(c.Address())
+	return netaddr.HostPort(c.Address()) == a.p2p || addressTag(netaddr.HostPort(announced)) == a.announced ||
 		(a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port))
 }
 

@@ -12,7 +12,6 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // Rule L7 counts only peers outside the cluster. An operator may list the members' nodes too, even the node itself, and
@@ -42,7 +41,7 @@ func (b *peerBook) counted(peers, unchecked []string) []string {
 	if ignored == nil {
 		return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return slices.Contains(unchecked, peer) })
 	}
-	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return (*ignored)[options.HostPort(peer)] })
+	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return (*ignored)[netaddr.HostPort(peer)] })
 }
 
 // peerFacts is what tells the members' nodes from outside peers.
@@ -60,7 +59,7 @@ type peerFacts struct {
 func (f peerFacts) insiders(before map[string]bool) map[string]bool {
 	inside := map[string]bool{}
 	for _, peer := range f.peers {
-		address := options.HostPort(peer)
+		address := netaddr.HostPort(peer)
 		stillInside := before[address] && f.answers[address] != byOutsider
 		if stillInside || f.answers[address] == byMember || f.namesMember(address) {
 			inside[address] = true
@@ -138,7 +137,7 @@ func hasAllProducers(s *fsm.State, view *node.View) bool {
 func excusedPeers(unchecked, configured []string, inside map[string]bool) []string {
 	var excused []string
 	for _, peer := range unchecked {
-		if address := options.HostPort(peer); slices.Contains(configured, peer) && !inside[address] {
+		if address := netaddr.HostPort(peer); slices.Contains(configured, peer) && !inside[address] {
 			excused = append(excused, address)
 		}
 	}

@@ -65,7 +65,7 @@ func TestClientReadsRecordedAnswers(t *testing.T) {
 	ctx := t.Context()
 	answers := map[string]recorded{}
 	for _, name := range []string{"01-get_info", "11-get_block_info", "13-get_block_header", "23-producer-paused", "26-producer-pause", "38-create_snapshot",
-		"45-get_snapshot_requests", "51-get_runtime_options", "64-net-connections-b-after-connect-to-dead", "63-net-connect", "67-net-disconnect-unknown", "73-db_size-get"} {
+		"45-get_snapshot_requests", "64-net-connections-b-after-connect-to-dead", "63-net-connect", "67-net-disconnect-unknown", "73-db_size-get"} {
 		r := recording(t, name)
 		answers[r.Request.Path] = r
 	}
@@ -109,9 +109,6 @@ func TestClientReadsRecordedAnswers(t *testing.T) {
 	}
 	if r := must[[]SnapshotRequest](t)(c.SnapshotRequests(ctx)); len(r) != 2 || r[0].Start != 41 {
 		t.Errorf("%+v", r)
-	}
-	if o := must[RuntimeOptions](t)(c.RuntimeOptions(ctx)); o.ProduceBlockOffset != 456 {
-		t.Errorf("%+v", o)
 	}
 	conns := must[[]Connection](t)(c.Connections(ctx))
 	if len(conns) != 2 || conns[0].Connected() || !conns[1].Connected() || conns[1].Address() != "127.0.0.1:18901" {

@@ -4,11 +4,10 @@ import (
 	"fmt"
 
 	"roundtable/internal/antelope/nodeargs"
-	"roundtable/node/options"
 )
 
 // Setting is one `key = value` of a config.ini. Keys may repeat.
-type Setting = options.Setting
+type Setting = nodeargs.Setting
 
 // ParseINI is nodeargs.ParseINI for a template. The wrapped error names the offending line.
 func ParseINI(text string) ([]Setting, error) {

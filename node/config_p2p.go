@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"roundtable/internal/lib/netaddr"
-	"roundtable/node/options"
 )
 
 // p2pEndpoints returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except
@@ -22,12 +21,12 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 	if ours == "" {
 		return all, addresses, "", nil
 	}
-	ourHost, ourPort, ourRest := options.SplitEndpoint(ours)
+	ourHost, ourPort, ourRest := netaddr.Split(ours)
 	match := endpointToReplace(all, ours)
 	if match < 0 {
 		all = append(all, ours)
 	} else {
-		_, _, rest := options.SplitEndpoint(all[match])
+		_, _, rest := netaddr.Split(all[match])
 		endpoint := ourHost + ":" + ourPort + cmp.Or(ourRest, rest)
 		if all[match] != endpoint {
 			note = fmt.Sprintf("%q is replaced by %s", all[match], endpoint)
@@ -50,8 +49,8 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 
 // competes reports whether two endpoints cannot both be bound. nodeos tolerates an overlap of IPv4 and IPv6.
 func competes(a, b string) bool {
-	hostA, portA, _ := options.SplitEndpoint(a)
-	hostB, portB, _ := options.SplitEndpoint(b)
+	hostA, portA, _ := netaddr.Split(a)
+	hostB, portB, _ := netaddr.Split(b)
 	hasWildcard := hostA == "0.0.0.0" || hostB == "0.0.0.0"
 	hasIPv6 := strings.Contains(hostA+hostB, ":")
 	return netaddr.Same(a, b) || (portA == portB && hasWildcard && !hasIPv6)
@@ -61,12 +60,12 @@ func competes(a, b string) bool {
 // else of the first; -1 if there is none. Transaction-only endpoints are skipped, because other members' nodes need
 // blocks.
 func endpointToReplace(endpoints []string, ours string) int {
-	_, ourPort, _ := options.SplitEndpoint(ours)
+	_, ourPort, _ := netaddr.Split(ours)
 	sameAddress := -1
 	samePort := -1
 	first := -1
 	for i, e := range slices.Backward(endpoints) {
-		_, port, rest := options.SplitEndpoint(e)
+		_, port, rest := netaddr.Split(e)
 		if slices.Contains(strings.Split(rest, ":"), "trx") {
 			continue
 		}

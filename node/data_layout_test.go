@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"roundtable/durable"
 )
 
@@ -35,28 +33,6 @@ func TestLayout(t *testing.T) {
 	if got = LayoutOf(dir, "/d", []string{"--snapshot", "/s.bin", "--finalizers=\"f f\""}); got.Blocks != "/d/blocks" || got.State != "/my disk/state" || got.Snapshots != "/d/snapshots" || got.Finalizers != "/d/f f" {
 		t.Errorf("quoted: %+v", got)
 	}
-	for name, path := range map[string]string{
-		"blocks/blocks.log": "/b/blocks.log", "blocks/reversible/fork_db.dat": "/b/reversible/fork_db.dat", "retained/blocks-1-9.log": "/b/old/blocks-1-9.log",
-		"state/shared_memory.bin": "/fast/state/shared_memory.bin", "snapshots/s.bin": "/d/snapshots/s.bin",
-		"": "", "blocks": "", "blocks/": "", "blocks/../x": "", "state//x": "", "state/./x": "", "/etc/passwd": "", "finalizers/safety.dat": "", "../x": "", "state/a/../../x": "",
-	} {
-		if p, err := want.Place(name); p != path || (err != nil) != (path == "") {
-			t.Errorf("%q: %q %v", name, p, err)
-		}
-	}
-}
-
-// TestPlaceStaysInside for any name in a backup.
-func TestPlaceStaysInside(t *testing.T) {
-	l := DefaultLayout("/d")
-	rapid.Check(t, func(t *rapid.T) {
-		name := rapid.SampledFrom([]string{"blocks/", "state/", "", "snapshots/", "retained/"}).Draw(t, "folder") +
-			rapid.StringOfN(rapid.SampledFrom([]rune("./ab\x00-")), 0, 12, -1).Draw(t, "rest")
-		p, err := l.Place(name)
-		if err == nil && !strings.HasPrefix(p, "/d/blocks/") && !strings.HasPrefix(p, "/d/state/") && !strings.HasPrefix(p, "/d/snapshots/") {
-			t.Fatalf("%q goes to %q", name, p)
-		}
-	})
 }
 
 // put writes a file below the data directory.
@@ -134,9 +110,6 @@ func TestContents(t *testing.T) {
 	var names []string
 	for _, f := range files {
 		names = append(names, f.Name+" "+string(f.Kind))
-		if p, err := l.Place(f.Name); err != nil || p != f.Path {
-			t.Error(p, err)
-		}
 	}
 	if got := strings.Join(names, "\n"); got != `blocks/blocks-1-50.index immutable
 blocks/blocks-1-50.log immutable

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"roundtable/internal/lib/hang"
 )
 
 // The file is empty while its holder rewrites it, and `kill 0` would signal the operator's own process group.
@@ -57,7 +59,7 @@ func TestARecordedPIDMayBelongToAnyThreadAfterAReboot(t *testing.T) {
 		child.Boot = "an earlier boot"
 		lock := must[*Lock](t)(AcquireLock(t.TempDir()))
 		lock.content.Child = &child
-		if clean, err := lock.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil {
+		if clean, err := lock.reap(t.Context(), reapLimits(time.Second), slog.New(slog.DiscardHandler)); !clean || err != nil {
 			t.Errorf("thread %d: got clean = %t and the error %v, want the child to count as gone", child.PID, clean, err)
 		}
 		if err := lock.Release(); err != nil {
@@ -93,4 +95,8 @@ func TestTheStopLimitAppliesToAnOrphan(t *testing.T) {
 	if err := s.reapOrphan(ctx); err != nil {
 		t.Errorf("got %v, want the orphan to be killed at the stop limit", err)
 	}
+}
+
+func reapLimits(still time.Duration) hang.Limits {
+	return hang.Limits{Still: still, Whole: defaultStopLimit}
 }

@@ -46,7 +46,7 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		program := wrapperScript(t, strings.ReplaceAll(c.script, "SIM", sim)) // before any test forks: ETXTBSY
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			err := CheckGate(t.Context(), program)
+			_, err := CheckProgram(t.Context(), Program{Path: program})
 			if !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.text) {
 				t.Errorf("got %v, want %v with %q", err, c.want, c.text)
 			}
@@ -60,7 +60,8 @@ func TestCheckGateLeavesNothingOfAProgramThatHangs(t *testing.T) {
 	t.Setenv("TMPDIR", tmp)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := CheckGate(ctx, program); !errors.Is(err, ErrGateUnchecked) || !errors.Is(err, context.DeadlineExceeded) {
+	_, err := CheckProgram(ctx, Program{Path: program})
+	if !errors.Is(err, ErrGateUnchecked) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {

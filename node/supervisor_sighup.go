@@ -6,8 +6,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// ReloadIfSafe is like Reload, but does nothing if the signal might kill the node. It reports whether it sent the
-// signal.
+// ReloadIfSafe sends SIGHUP, on which nodeos rereads logging.json (fact 7), unless the signal might kill the node. It
+// reports whether it sent the signal.
 //
 // nodeos handles SIGHUP only between the end of startup, including any replay, and the end of its main loop. At other
 // times the signal kills it, leaving a dirty database.

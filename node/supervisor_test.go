@@ -529,7 +529,7 @@ func TestChildDiesWithItsManager(t *testing.T) {
 	if l.content.Child == nil || l.content.Child.PID != pid || l.Orphan() != 0 {
 		t.Errorf("%+v", l.content)
 	}
-	if clean, err := l.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil ||
+	if clean, err := l.reap(t.Context(), reapLimits(time.Second), slog.New(slog.DiscardHandler)); !clean || err != nil ||
 		l.content.Child != nil {
 		t.Error(clean, err)
 	}
@@ -564,7 +564,7 @@ func TestOrphanIsStoppedFirst(t *testing.T) {
 			if clean {
 				limit = 10 * time.Second
 			}
-			got, err := l.Reap(t.Context(), limit, slog.New(slog.DiscardHandler))
+			got, err := l.reap(t.Context(), reapLimits(limit), slog.New(slog.DiscardHandler))
 			if err != nil || got != clean || l.Orphan() != 0 {
 				t.Error(got, err)
 			}
@@ -582,7 +582,7 @@ func TestLockNoticesAReusedPid(t *testing.T) {
 	if l.Orphan() != 0 {
 		t.Error("a reused pid was taken for the child")
 	}
-	if clean, err := l.Reap(t.Context(), time.Second, slog.New(slog.DiscardHandler)); !clean || err != nil {
+	if clean, err := l.reap(t.Context(), reapLimits(time.Second), slog.New(slog.DiscardHandler)); !clean || err != nil {
 		t.Error(clean, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/internal/feature/instance"
-	"roundtable/node/options"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node/running"
 )
 
@@ -59,7 +59,7 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 func nodeAddressInUse(ctx context.Context, o setup.Options) string {
 	for _, address := range []string{
 		cmp.Or(os.Getenv("ROUNDTABLE_NODE_HTTP"), o.HTTP),
-		options.HostPort(cmp.Or(os.Getenv("ROUNDTABLE_NODE_P2P"), o.P2P)),
+		netaddr.HostPort(cmp.Or(os.Getenv("ROUNDTABLE_NODE_P2P"), o.P2P)),
 	} {
 		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {
 			l.Close()

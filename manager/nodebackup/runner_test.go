@@ -373,7 +373,7 @@ func (u configured) Config() *config.Config { return u.c }
 func TestExpired(t *testing.T) {
 	c := config.Default()
 	c.Manager.Home = t.TempDir()
-	v := noderig.Must[*Runner](t)(Open(new(localnode.Node), configured{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
+	v := noderig.Must[*Runner](t)(OpenRunner(new(localnode.Node), configured{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
 	c.Backup.Repositories = map[string]config.Repository{"main": {KeepLast: 1}, "all": {}}
 	var list []fsm.Backup
 	for i, id := range []string{"a", "b", "for a time", "c"} {

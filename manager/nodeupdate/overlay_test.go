@@ -17,7 +17,7 @@ func TestCheckOverlay(t *testing.T) {
 		}
 	}
 	for _, good := range []string{"", "\n# a note\n", "max-clients = 9\nplugin = eosio::trace_api_plugin\np2p-peer-address = a:1\n", "read-mode = head # behind it", "http-category-address = chain_ro,0.0.0.0:8889", "\ufeffmax-clients = 9"} {
-		if err := CheckOverlay(good); err != nil {
+		if err := OverlayCheck(false)(good); err != nil {
 			t.Errorf("%q: %v", good, err)
 		}
 	}
@@ -28,7 +28,7 @@ func TestCheckOverlay(t *testing.T) {
 		"http-category-address = chain_ro,0.0.0.0:1": "http-category-address", "peer-private-key = [\"EOS5\",\"5Jx\"]": "peer-private-key", "blocks-dir = my disk": "double quotes", "deep-mind = true": "deep-mind", "logconf = x.json": "owns logging.json",
 		"finalizers-dir = votes": "record of its votes",
 	} {
-		err := CheckOverlay(lines)
+		err := OverlayCheck(false)(lines)
 		var r *fsm.Refusal
 		if !errors.As(err, &r) || r.Rule != fsm.ErrConfig.Rule || !strings.Contains(r.Message, want) || strings.Contains(r.Message, "PVT_") || strings.Contains(r.Message, "5Jx") {
 			t.Errorf("%q: %v, want %q", lines, err, want)

@@ -11,28 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/lib/proc"
 	"roundtable/internal/lib/proc/proctest"
-	"roundtable/node/options"
 )
-
-func TestArguments(t *testing.T) {
-	for line, want := range map[string]string{
-		"--config-dir /etc/nodeos -d /data":         "config-dir=/etc/nodeos data-dir=/data",
-		"-d/data --config=my.ini -e -x":             "data-dir=/data config=my.ini enable-stale-production= pause-on-startup=",
-		"-ep alpha beta --plugin=a b --plugin c":    "enable-stale-production= producer-name=alpha producer-name=beta plugin=a plugin=b plugin=c",
-		"--data-d x --config-d y":                   "data-dir=x config-dir=y",
-		"--snapshot s.bin --http-server-address :1": "snapshot=s.bin http-server-address=:1",
-	} {
-		var got []string
-		for _, s := range Arguments(strings.Fields(line)) {
-			got = append(got, s.Key+"="+s.Value)
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("%s: %s, want %s", line, strings.Join(got, " "), want)
-		}
-	}
-}
 
 func TestPlaced(t *testing.T) {
 	id := strings.Repeat("0f", 32)
@@ -126,7 +108,7 @@ func TestFind(t *testing.T) {
 		n.DataDir != h.root+"/home/eos/.local/share/eosio/nodeos/data" || n.HTTP() != "127.0.0.1:8888" || n.Managed || !n.Edited || !n.Started.Equal(time.Unix(1005, 0)) {
 		t.Errorf("%+v", n)
 	}
-	want := []options.Setting{{Key: "http-server-address", Value: "0.0.0.0:8888"}, {Key: "plugin", Value: "a"}, {Key: "plugin", Value: "b"}, {Key: "agent-name", Value: "y"}, {Key: "producer-name", Value: "mybp"}}
+	want := []nodeargs.Setting{{Key: "http-server-address", Value: "0.0.0.0:8888"}, {Key: "plugin", Value: "a"}, {Key: "plugin", Value: "b"}, {Key: "agent-name", Value: "y"}, {Key: "producer-name", Value: "mybp"}}
 	if !slices.Equal(n.Settings, want) {
 		t.Errorf("%q", n.Settings)
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"roundtable/download"
 )
 
 const assetPath = "/v1.2.2/nodeos-1.2.2_linux_amd64"
@@ -137,7 +139,7 @@ func TestFails(t *testing.T) {
 		{"401", []int{401}, 3, 1, ErrSource},
 		{"403", []int{403}, 3, 1, ErrSource},
 		{"204", []int{204}, 3, 1, ErrSource},
-		{"503 for good", []int{503, 503, 503}, 2, 3, ErrConnection},
+		{"503 for good", []int{503, 503, 503}, 2, 3, download.ErrConnection},
 		{"503 for a while", []int{503, 429}, 2, 3, nil},
 	}
 	for _, tc := range cases {
@@ -166,7 +168,7 @@ func TestFails(t *testing.T) {
 		var pauses []time.Duration
 		h.pause = func(_ context.Context, d time.Duration) error { pauses = append(pauses, d); return nil }
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body), ConnectionRetries: 7}, nil)
-		wantKind(t, err, ErrConnection, "refused")
+		wantKind(t, err, download.ErrConnection, "refused")
 		want := []time.Duration{1 * time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 16 * time.Second, 30 * time.Second, 30 * time.Second}
 		if !slices.Equal(pauses, want) {
 			t.Errorf("%v", pauses)
@@ -239,7 +241,7 @@ func TestCutOff(t *testing.T) {
 		f.handle = func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 		h := home(t)
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body), ConnectionRetries: 2}, nil)
-		wantKind(t, err, ErrConnection, "the download will resume")
+		wantKind(t, err, download.ErrConnection, "the download will resume")
 		if n := s.count(assetPath); n != 3 {
 			t.Errorf("asked %d times", n)
 		}
@@ -278,7 +280,7 @@ func TestCutOff(t *testing.T) {
 			h := home(t)
 			req := Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}
 			_, err := h.Stage(t.Context(), req, nil)
-			wantKind(t, err, ErrConnection)
+			wantKind(t, err, download.ErrConnection)
 			if info, err := os.Stat(filepath.Join(h.downloads("v1.2.2"), partName)); err != nil || info.Size() == 0 {
 				t.Fatal("the part is gone", err)
 			}
@@ -327,7 +329,7 @@ func TestCutOff(t *testing.T) {
 			h := home(t)
 			req := Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}
 			_, err := h.Stage(t.Context(), req, nil)
-			wantKind(t, err, ErrConnection)
+			wantKind(t, err, download.ErrConnection)
 			s.change(f, func(f *served) {
 				f.handle = func(w http.ResponseWriter, r *http.Request) {
 					if r.Header.Get("Range") == "" {
@@ -352,7 +354,7 @@ func TestCutOff(t *testing.T) {
 		h := home(t)
 		req := Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}
 		_, err := h.Stage(t.Context(), req, nil)
-		wantKind(t, err, ErrConnection)
+		wantKind(t, err, download.ErrConnection)
 		s.change(f, func(f *served) { f.status = []int{http.StatusRequestedRangeNotSatisfiable} })
 		req.ConnectionRetries = 1
 		if _, err := h.Stage(t.Context(), req, nil); err != nil {
@@ -366,7 +368,7 @@ func TestCutOff(t *testing.T) {
 		f.cut = []int{1 << 20}
 		h := home(t)
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}, nil)
-		wantKind(t, err, ErrConnection)
+		wantKind(t, err, download.ErrConnection)
 		s.change(f, func(f *served) { f.body = other })
 		if _, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(other)}, nil); err != nil {
 			t.Fatal(err)
@@ -412,13 +414,13 @@ func TestStall(t *testing.T) {
 		s := serve(t, false)
 		s.add(assetPath, body).stall = true
 		_, err := home(t, quick).Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}, nil)
-		wantKind(t, err, ErrStalled, "no data for 200ms")
+		wantKind(t, err, download.ErrStalled, "no data for 200ms")
 	})
 	t.Run("before the first byte, and it is tried again", func(t *testing.T) {
 		s := serve(t, false)
 		s.add(assetPath, body).handle = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 		_, err := home(t, quick).Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body), ConnectionRetries: 1}, nil)
-		wantKind(t, err, ErrStalled)
+		wantKind(t, err, download.ErrStalled)
 		if n := s.count(assetPath); n != 2 {
 			t.Errorf("asked %d times", n)
 		}
@@ -427,7 +429,7 @@ func TestStall(t *testing.T) {
 		s := serve(t, false)
 		s.add(assetPath+".sha256", body).stall = true
 		_, err := home(t, quick).Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s)}, nil)
-		wantKind(t, err, ErrStalled)
+		wantKind(t, err, download.ErrStalled)
 	})
 	t.Run("a caller that gives up", func(t *testing.T) {
 		s := serve(t, false)
@@ -435,7 +437,7 @@ func TestStall(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		f.handle = func(_ http.ResponseWriter, r *http.Request) { cancel(); <-r.Context().Done() }
 		_, err := home(t).Stage(ctx, Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body), ConnectionRetries: 9}, nil)
-		if !errors.Is(err, context.Canceled) || errors.Is(err, ErrConnection) {
+		if !errors.Is(err, context.Canceled) || errors.Is(err, download.ErrConnection) {
 			t.Errorf("%v", err)
 		}
 	})

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/profile"
 	"roundtable/internal/lib/fsutil"
-	boost "roundtable/node/options"
+	"roundtable/internal/lib/netaddr"
 )
 
 //go:embed embed/options.tsv
@@ -225,7 +226,7 @@ func (o *options) readConfig() error {
 	if err != nil {
 		return err
 	}
-	lines, err := boost.Parse(string(text))
+	lines, err := nodeargs.ParseINI(string(text))
 	if err != nil {
 		return &optionError{thrown: "Throw location unknown (consider using BOOST_THROW_EXCEPTION)", dynamic: "boost::program_options::invalid_config_file_syntax",
 			message: "the options configuration file contains an invalid line"}
@@ -261,8 +262,8 @@ func (o *options) readConfig() error {
 // check rejects malformed values.
 func (o *options) check() error {
 	for i, s := range o.settings {
-		if boost.IsPath(s.name) {
-			path, err := boost.Path(s.value)
+		if nodeargs.IsPath(s.name) {
+			path, err := nodeargs.Path(s.value)
 			if err != nil {
 				return valueError(s.name, s.value)
 			}
@@ -333,7 +334,7 @@ func (o *options) endpoints() []string {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	for i, e := range all {
-		all[i] = boost.HostPort(e)
+		all[i] = netaddr.HostPort(e)
 	}
 	return all
 }

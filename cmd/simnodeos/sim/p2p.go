@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	boost "roundtable/node/options"
+	"roundtable/internal/lib/netaddr"
 )
 
 // network is the p2p layer: it listens, dials and tracks connections. Like nodeos' net threads, its goroutines add
@@ -137,7 +137,7 @@ func (n *network) dial(w *wantedPeer) {
 	n.mu.Unlock()
 	go func() {
 		defer n.wg.Done()
-		c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.ctx, "tcp", boost.HostPort(w.address))
+		c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.ctx, "tcp", netaddr.HostPort(w.address))
 		n.mu.Lock()
 		w.dialing = false
 		n.mu.Unlock()

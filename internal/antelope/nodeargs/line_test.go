@@ -139,3 +139,21 @@ func TestQuotePath(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
+
+func TestSettingsHaveFullNames(t *testing.T) {
+	for line, want := range map[string]string{
+		"--config-dir /etc/nodeos -d /data":         "config-dir=/etc/nodeos data-dir=/data",
+		"-d/data --config=my.ini -e -x":             "data-dir=/data config=my.ini enable-stale-production= pause-on-startup=",
+		"-ep alpha beta --plugin=a b --plugin c":    "enable-stale-production= producer-name=alpha producer-name=beta plugin=a plugin=b plugin=c",
+		"--data-d x --config-d y":                   "data-dir=x config-dir=y",
+		"--snapshot s.bin --http-server-address :1": "snapshot=s.bin http-server-address=:1",
+	} {
+		var got []string
+		for _, s := range Parse(strings.Fields(line)).Settings() {
+			got = append(got, s.Key+"="+s.Value)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %s, want %s", line, strings.Join(got, " "), want)
+		}
+	}
+}

@@ -30,6 +30,12 @@ func Split(address string) (host, port, rest string) {
 	return host, port, ""
 }
 
+// HostPort returns an address without nodeos' suffixes.
+func HostPort(address string) string {
+	host, port, _ := Split(address)
+	return host + ":" + port
+}
+
 // Advertised returns what nodeos advertises for a p2p endpoint without a public address.
 func Advertised(endpoint string) string {
 	host, port, rest := Split(endpoint)

@@ -243,10 +243,11 @@ func public(target, listen string) error {
 		return err
 	}
 	server := publicapi.New(publicapi.Config{
-		Self: "m1", Node: target, Requests: 64, Running: func() bool { return true }, Now: time.Now, Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		Self: "m1", Node: target, Requests: 64, Running: func() bool { return true },
+		Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 		Watch: func() (publicapi.Condition, <-chan struct{}) {
 			v, changed := monitor.View()
-			c := publicapi.Condition{Head: v.Head.Num, Made: time.UnixMilli(v.Head.Slot.UnixMilli()), Seen: v.HeadAt, Final: v.LIB}
+			c := publicapi.Condition{Final: v.LIB}
 			if !v.Running {
 				c.Down = "it does not answer"
 			}

@@ -10,7 +10,6 @@ import (
 	"roundtable/config"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/netaddr"
-	"roundtable/node/options"
 )
 
 // Listener is a listen address from a member's config.toml.
@@ -35,7 +34,7 @@ func Listeners(c *config.Config) []Listener {
 		all = append(all, Listener{Key: "reader.listen", Address: c.Reader.Listen})
 	}
 	if c.HasNode() {
-		all = append(all, Listener{"node.http", c.Node.HTTP, true}, Listener{"node.p2p", options.HostPort(c.Node.P2P), true})
+		all = append(all, Listener{"node.http", c.Node.HTTP, true}, Listener{"node.p2p", netaddr.HostPort(c.Node.P2P), true})
 	}
 	return all
 }

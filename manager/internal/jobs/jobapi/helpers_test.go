@@ -53,6 +53,7 @@ type world struct {
 type member struct {
 	api.Cluster
 	api.Control
+	api.Operations
 	*world
 	server *api.Server
 	logs   runner.Logs
@@ -79,7 +80,7 @@ func newWorld(t *testing.T) *world {
 		if id != "w" {
 			cfg.Check = func(context.Context, fsm.JobSpec) error { return w.checkErr }
 		}
-		conf := api.Config{Self: id, Cluster: m, Control: m, Client: &http.Client{Transport: w}}
+		conf := api.Config{Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: w}}
 		conf.Extensions = []api.Extension{{Name: "jobs", Routes: Routes(conf, cfg)}}
 		var err error
 		if m.server, err = api.New(conf); err != nil {
