@@ -51,7 +51,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	c.want(0, bare+" --context read", "cluster   sandbox")
 	c.want(1, bare+" --ca "+ca+" --token "+s.ended, "unauthenticated")
 	c.want(1, "status --server http://"+strings.TrimPrefix(one.API, "https://"), "use https://")
-	if _, out, errs := c.run("history --limit 200"); !strings.Contains(out, "token:operate") {
+	if _, out, errs := c.run("history --lines 200"); !strings.Contains(out, "token:operate") {
 		t.Errorf("the history does not name who acted: %s%s", out, errs)
 	}
 

@@ -107,7 +107,7 @@ func TestBackupCommands(t *testing.T) {
 	s.run("plan show nothing")
 	f.answer("POST /cluster/plans", http.StatusCreated, wire.PlanSet{Index: 90, Plan: examplePlan()})
 	s.run("plan add nightly --every 1d")
-	s.run("plan add nightly --cron @daily --kind snapshot --keep 30d --jitter 20m --blackout 30s --late 2h --tries 2 " +
+	s.run("plan add nightly --cron @daily --kind snapshot --keep 30d --jitter 20m --blackout 30s --late 2h --retries 2 " +
 		"--repository far --limit 6h")
 	s.run("plan add proof --action verify --trial --blocks 172800 --member c --disabled")
 	s.run("plan add tidy --action sweep --unknown --every 7d")

@@ -67,7 +67,7 @@ func TestTables(t *testing.T) {
 	})
 	for name, args := range map[string]string{
 		"history": "history", "history-incidents": "history --incidents --since 12h",
-		"history-kind": "history --kind lease --limit 2", "history-kind-json": "history --kind lease.granted --output json",
+		"history-kind": "history --kind lease --lines 2", "history-kind-json": "history --kind lease.granted --output json",
 		"members": "members", "raft": "raft", "raft-all": "raft --all", "lease": "lease",
 		"round": "round", "round-hours": "round --hours", "round-days": "round --days",
 		"round-yaml": "round --output yaml", "round-json": "round --output json",
@@ -137,7 +137,7 @@ func TestExitCodes(t *testing.T) {
 		{"handoff b --to c", exit.Usage, `"b" and --to "c"`, "specify the member once"},
 		{"handoff b c", exit.Usage, "at most 1 arg", "roundtable handoff --help"},
 		{"handoff --timeout 0s", exit.Usage, "--timeout must be more", "30s"},
-		{"history --limit 0", exit.Usage, "--limit", ""},
+		{"history --lines 0", exit.Usage, "--lines", ""},
 		{"drill mix kill-holdr", exit.Usage, `no scenario "kill-holdr"`, "kill-holder"},
 		{"drill mix --runs 0", exit.Usage, "--runs 0", ""},
 		{"drill mix --runs 5 --only 6", exit.Usage, "--only 6 is outside the 5 runs", "--seed"},

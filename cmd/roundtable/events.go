@@ -113,13 +113,13 @@ a failover or lost quorum, one per line.`,
 		Example: "roundtable history --lines 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if limit < 1 {
-			return exit.Usagef("", "--lines (or --limit) must be 1 or more, not %d", limit)
+			return exit.Usagef("", "--lines must be 1 or more, not %d", limit)
 		}
 		filter, err := parseFilter(from, kind, con.now())
 		if err != nil {
 			return err
 		}
-		if from != "" && !cmd.Flags().Changed("lines") && !cmd.Flags().Changed("limit") {
+		if from != "" && !cmd.Flags().Changed("lines") {
 			limit = math.MaxInt
 		}
 		fetch := cl.History
@@ -150,7 +150,6 @@ a failover or lost quorum, one per line.`,
 		return err
 	})
 	cmd.Flags().IntVarP(&limit, "lines", "n", limit, "show at most `N` lines; --since alone shows all since then")
-	addFlagAlias(cmd, "lines", "limit")
 	addFilterFlags(cmd, &from, &kind)
 	cmd.Flags().BoolVar(&incidents, "incidents", false, "show only unplanned events, one line per incident")
 	return cmd

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,24 +8,18 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 )
 
-func TestFormerFlagsOfAPlan(t *testing.T) {
+func TestRetriesAndCatchUpOfAPlan(t *testing.T) {
 	f := newFakeAPI(t)
 	f.on("POST /cluster/plans", wire.PlanSet{})
-	add := []string{"plan", "add", "p", "--every", "1d", "--server", f.URL}
-	for _, flags := range [][]string{{"--retries", "2", "--catch-up"}, {"--tries", "2", "--missed", "catch up"}} {
-		mustRun(t, slices.Concat(add, flags)...)
-		if sent := f.bodies[len(f.bodies)-1]; !strings.Contains(sent, `"tries":2`) || !strings.Contains(sent, `"catch up"`) {
-			t.Errorf("%v sent %s", flags, sent)
-		}
-	}
-	if code, _, errs := command(append(add, "--catch-up", "--missed", "skip")...); code != exit.Usage {
-		t.Errorf("contradicting flags: exit %d: %s", code, errs)
+	mustRun(t, "plan", "add", "p", "--every", "1d", "--server", f.URL, "--retries", "2", "--catch-up")
+	if sent := f.bodies[len(f.bodies)-1]; !strings.Contains(sent, `"tries":2`) || !strings.Contains(sent, `"catch up"`) {
+		t.Errorf("got %s, want 2 tries and to catch up", sent)
 	}
 }
 
 func TestLimitIsADuration(t *testing.T) {
 	for _, c := range commands(rootCommand()) {
-		if f := c.Flag("limit"); f != nil && !f.Hidden {
+		if f := c.Flag("limit"); f != nil {
 			if _, ok := f.Annotations[durationFlag]; !ok {
 				t.Errorf("%s --limit is not a duration", c.CommandPath())
 			}
@@ -34,7 +27,7 @@ func TestLimitIsADuration(t *testing.T) {
 	}
 	f := newFakeAPI(t)
 	f.on("GET /cluster/history", []wire.Event{{Index: 2, Text: "newer"}, {Index: 1, Text: "older"}})
-	for _, flag := range []string{"--lines", "-n", "--limit"} {
+	for _, flag := range []string{"--lines", "-n"} {
 		out := mustRun(t, "history", flag, "1", "--server", f.URL)
 		if !strings.Contains(out, "newer") || strings.Contains(out, "older") {
 			t.Errorf("history %s 1:\n%s", flag, out)

@@ -46,7 +46,7 @@ func TestACutListSaysSoOnStderr(t *testing.T) {
 		{"history --since 25m -o json", 26, ""},
 		{"history --since 75", 25, ""},
 		{"history --since 25m --lines 5", 5, "not shown: 21 older events"},
-		{"history --since 25m --limit 5", 5, "not shown: 21 older events"},
+		{"history --since 25m --lines 5", 5, "not shown: 21 older events"},
 		{"history --since 90d", 30, "not kept: events before"},
 		{"history --since 3", 30, "not kept: events before"},
 		{"history --incidents --since 90d -o json", 30, "not kept: incidents before"},

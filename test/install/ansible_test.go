@@ -149,7 +149,7 @@ func (d *deployment) upgrade(to release) {
 	}
 	if last := order[2][1]; !strings.HasSuffix(holder.name, last) {
 		var history []wire.Event
-		box.Must(d.t, json.Unmarshal([]byte(bp1.run("roundtable history --kind lease --limit 500 --output json")), &history))
+		box.Must(d.t, json.Unmarshal([]byte(bp1.run("roundtable history --kind lease --lines 500 --output json")), &history))
 		box.ErrorUnlessStalledAt(d.t, box.FailoversIn(d.t, history, began), "it restarted %s last, and the holder was %s", last, holder.name)
 	}
 	for _, m := range d.hosts {

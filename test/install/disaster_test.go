@@ -80,7 +80,7 @@ func (c *cluster) disasters() {
 	bp1.expect(page.take(lost, 0), `No lost member answers \(m2, m3\)`)
 	bp1.run(strings.Replace(page.take(lost, 1), "--lost m2,m3", "--lost m2,m3 --confirm-off m2,m3 --clock-checked", 1)) // what a terminal asks for
 	const fence = time.Minute + 3*24*time.Second                                                                        // and up to three rounds of four producers
-	bp1.within(fence, "it gets the lease", "roundtable history --kind lease.granted --limit 1", "after a recovery")
+	bp1.within(fence, "it gets the lease", "roundtable history --kind lease.granted --lines 1", "after a recovery")
 	bp1.until("it produces alone", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 	for i, m := range []*machine{bp2, bp3} {
 		power(true, m)
@@ -89,7 +89,7 @@ func (c *cluster) disasters() {
 		bp1.until(fmt.Sprintf("%d voters", i+2), "roundtable raft", fmt.Sprintf(`(?s)(voter.*){%d}`, i+2))
 	}
 	c.well("after the loss of the majority")
-	if out := bp1.run("roundtable history --kind alarm.doubled --limit 5"); regexp.MustCompile(`(?i)doubled`).MatchString(out) {
+	if out := bp1.run("roundtable history --kind alarm.doubled --lines 5"); regexp.MustCompile(`(?i)doubled`).MatchString(out) {
 		c.t.Errorf("a slot was signed twice:\n%s", out)
 	}
 }
