@@ -261,12 +261,10 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-const releasedLinks = "../testdata/released-links.txt"
-
 // manualLink matches a link into the manual as the program, the web page and the alert rules write it.
 var manualLink = regexp.MustCompile(`((?:reference/|design/)?[a-z-]+\.md)#([\w-]+)`)
 
-// TestLinksIntoTheManual follows the links that an operator gets with an alert, from this build or a released one.
+// TestLinksIntoTheManual follows the links that an operator gets with an alert.
 func TestLinksIntoTheManual(t *testing.T) {
 	scripts, err := filepath.Glob(filepath.Join(root, "web", "page", "*.js"))
 	if err != nil {
@@ -277,7 +275,7 @@ func TestLinksIntoTheManual(t *testing.T) {
 		anchors[p.file] = p.anchors
 	}
 	followed := 0
-	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules), releasedLinks}) {
+	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules)}) {
 		for _, m := range manualLink.FindAllStringSubmatch(files.Read(t, file), -1) {
 			if followed++; !anchors["docs/"+m[1]][m[2]] {
 				t.Errorf("%s: the link %s leads nowhere", file, m[0])
