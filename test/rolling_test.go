@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,161 +13,139 @@ import (
 	"time"
 
 	"roundtable/api/client"
-	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/fsm"
 	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )
 
-// released is the oldest program from which a cluster may be upgraded, member by member.
-const released = "fc2fe946d4ff7138d8986af98e446246e8db333b"
-
-// TestRollsFromTheRelease upgrades a cluster from the released program to this one, with a live lease on a chain where every slot is ours:
-// first all members but one, which are taken back, then all, standbys first and the lease holder last. No slot is missed, no manager exits on its own (an unknown log entry would cause
-// that), and no entry is refused because of its kind. All data stored by the released program remains: in the homes, the raft logs, the raft
-// snapshots and the repository.
-func TestRollsFromTheRelease(t *testing.T) {
+// TestRollsFromTheNewestRelease reloads one manager at a time, from the release to this build, back, and forward again.
+// That may cost no slot and cause no message, while jobs and a reader work. Going back fails if this build has written
+// anything that the release cannot read. An outage must be reported whichever of the two programs sends first.
+func TestRollsFromTheNewestRelease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := box.BuildAt(t, built, released) // before the parallel tests begin: the compiler would stall their clusters
-	syscall.Sync()                         // otherwise the disk writes it while the cluster runs, and stalls its log
+	old := box.BuildAt(t, built, box.NewestRelease) // before the parallel tests begin: the compiler would stall them
+	syscall.Sync()                                  // otherwise the disk writes it while the cluster runs
 	t.Parallel()
-	b, began := layOut(t, drill.Options{}), time.Now()
-	for _, m := range b.Members {
-		m.Program = old
-		b.nodeosByName(m)
+	current := filepath.Join(built, "roundtable")
+	b := layOut(t, drill.Options{Savanna: true, Secure: true, Readers: 1})
+	for _, m := range b.Managers() {
+		m.Program = files.WriteMode(t, filepath.Join(t.TempDir(), "roundtable"), files.Read(t, old), 0o755)
 		box.EditConfig(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
 	}
+	// The two programs have different defaults for this key, which would restart the reader's node.
+	box.EditConfig(t, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nconsole = false"})
+	c := b.addChat()
+	b.addRollingJobs()
 	b.Up()
-	const overlay = "max-clients = 31"
-	box.Call(t, b.API().UpdateSettings, wire.ConfigPatch{Overlay: new(overlay + "\n")})
-	b.Eventually(time.Minute, "a rollout", func(context.Context) error {
-		if list := b.Operations("rollout"); len(list) != 1 || list[0].Outcome != "done" {
-			return fmt.Errorf("%+v", list)
-		}
-		return nil
-	})
-	box.Call(t, b.API().CreateToken, wire.TokenRequest{Name: "night", Role: "read"})
-	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: "weekly", Action: "backup", Kind: "data", Every: "168h"})
-	backup := b.RunOperation(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
-	stored := b.stored(backup)
-	for _, m := range b.Members {
-		b.Eventually(time.Minute, "a raft snapshot of "+m.ID, func(context.Context) error {
-			if list, err := filepath.Glob(filepath.Join(m.Home, "raft", "snapshots", "*", "meta.json")); err != nil || len(list) == 0 {
-				return errors.Join(err, errors.New("there is none"))
-			}
-			return nil
-		})
-	}
+	b.awaitWork()
+	firstSender := b.Get("m1")
 
-	current := filepath.Join(built, "roundtable")
-	last := b.Get(b.View().Holder()) // keeps the released program while it can still be taken back: it must be able to read the log
-	standbys := b.others(last.ID)
-	for turn, program := range []string{current, old, current} {
-		members := standbys
-		if turn == 2 {
-			members = slices.Concat(standbys, []*drill.Member{last})
-		}
-		b.roll(program, members)
-		if now := b.stored(backup); !kept(stored, now) {
-			t.Errorf("%s was stored, and is read as %s", stored, now)
-		}
-		for _, m := range b.Members {
-			if !strings.Contains(files.Read(t, filepath.Join(m.Home, "node", "config", "config.ini")), overlay) {
-				t.Errorf("the node of %s lost the overlay", m.ID)
-			}
-		}
-		if turn == 2 {
-			b.finalize()
-			b.RunOperation(box.Verify(backup, wire.VerifyRequest{}), time.Minute)
-			box.Must(t, b.Remember(t.Context()))
-			b.RunOperation(box.Restore(backup, wire.RestoreRequest{Member: b.Other(b.View().Holder()).ID}), time.Minute)
-			b.AwaitHealthy()
-			stored = b.stored(backup) // with the time of the verification
-		}
-	}
-	b.Eventually(time.Minute, "totals by hour, which all members know now", func(ctx context.Context) error {
-		if round, err := b.API().Round(ctx); err != nil || len(round.Hours) == 0 {
-			return errors.Join(err, errors.New("there are none"))
-		}
-		return nil
-	})
-	r, refused := b.CheckSlots(false), b.refused()
-	t.Logf("%d slots due, %d missed, %d signed twice, entries refused: %v", r.SlotsDue, r.Missed.Total, r.Doubled, refused)
-	// Older programs, just started, repeat actions that their log contains for an epoch that is over.
-	delete(refused, fsm.ErrEpoch.Rule)
-	// The replay has no times, but a late extension shows in the log: as a timeout, or as the failover that overtook it.
-	late := b.Logged(began, `msg="reconcile failed" .*controller=extend|msg="lease (released|granted)"`)
-	late = slices.DeleteFunc(late, func(event excuse.Period) bool { return !box.Stalled(event) })
-	for rule, n := range refused {
-		if strings.HasPrefix(rule, "lease.") { // for example an extension that came too late
-			box.ErrorUnlessStalledAt(t, late, "%d entries refused: %s", n, rule)
-		} else {
-			t.Errorf("%d entries refused: %s", n, rule)
-		}
-	}
-}
+	b.reloadInto(current, b.Managers()...)
+	b.rollOut("max-clients = 30")
+	b.awaitNewSnapshot(firstSender)
+	b.reloadInto(old, b.Managers()...)
+	b.rollOut("max-clients = 31")
 
-// stored is the cluster's view of the operators' data. It is untyped, so that a field which this program has lost shows.
-func (b *sandbox) stored(backup string) map[string]any {
-	b.T.Helper()
-	all := map[string]any{}
-	for _, path := range []string{"/cluster/backups/" + backup, "/cluster/plans", "/cluster/tokens", "/cluster/config"} {
-		var v any
-		a, err := b.API().Do(b.T.Context(), http.MethodGet, path, nil)
-		box.Must(b.T, err)
-		box.Must(b.T, a.Decode(&v))
-		all[path] = v
-	}
-	return all
-}
-
-// kept reports whether a later response contains all of an earlier one; it may have more.
-func kept(before, now any) bool {
-	switch before := before.(type) {
-	case map[string]any:
-		later, _ := now.(map[string]any)
-		for k, v := range before {
-			if !kept(v, later[k]) {
-				return false
-			}
+	b.reloadInto(current, firstSender)
+	for _, id := range []string{"m2", "m1", "m3"} { // production moves between the programs, in both directions
+		if b.View().Holder() != id {
+			b.HandOver(b.Get(id), id)
 		}
-		return true
-	case []any:
-		later, _ := now.([]any)
-		return slices.EqualFunc(before, later, kept)
-	}
-	return before == now
-}
-
-// nodeosByName runs a member's stand-in from a file called nodeos: older programs sign for no other name.
-func (b *sandbox) nodeosByName(m *drill.Member) {
-	b.T.Helper()
-	program := filepath.Join(m.Home, "nodeos")
-	files.WriteMode(b.T, program, files.Read(b.T, filepath.Join(built, "simnodeos")), 0o755)
-	box.EditConfig(b.T, m, map[string]string{`(?m)^path = .*$`: fmt.Sprintf("path = %q", program)})
-}
-
-// roll switches members to a program, one after another.
-func (b *sandbox) roll(program string, members []*drill.Member) {
-	b.T.Helper()
-	holder := b.View().Holder()
-	for i, m := range members {
-		b.Stop(m)
-		m.Program = program
-		box.Must(b.T, b.StartMember(m))
 		b.AwaitHealthy()
-		if i == 0 { // with both programs running: production moves to the other one and back, requested from each
-			for _, to := range []string{m.ID, holder} {
-				b.HandOver(b.Get(to), to)
-			}
-			b.AwaitHealthy()
-		}
-		b.T.Logf("%s runs %s, %s holds", m.ID, filepath.Base(filepath.Dir(program)), b.View().Holder())
 	}
+	b.checkBundles()
+	b.checkPayments()
+	b.CheckSlots(false)
+	c.checkSilent(t)
+
+	b.playReportedOutage(c)
+	b.reloadInto(current, append(b.others(firstSender.ID), b.Readers...)...)
+	b.reloadInto(old, firstSender)
+	b.playReportedOutage(c)
+
+	b.First = drill.SlotNow()
+	b.reloadInto(current, firstSender)
+	b.finalize()
+	cli{t, b.Dir}.want(0, "job enable pay --home "+firstSender.Home, "")
+	b.rollOut("max-clients = 32")
+	b.checkBundles()
+	b.checkPayments()
+	b.CheckSlots(false)
+}
+
+// reloadInto replaces the members' programs, one after another. Their keepers must keep the nodes.
+func (b *sandbox) reloadInto(program string, members ...*drill.Member) {
+	b.T.Helper()
+	nodes := b.NodePIDs()
+	for _, m := range members {
+		next := files.WriteMode(b.T, m.Program+".new", files.Read(b.T, program), 0o755)
+		box.Must(b.T, os.Rename(next, m.Program))
+		if code, out := command(b.T, "reload", "--home", m.Home); code != 0 || strings.Contains(out, "has changed") {
+			b.T.Fatalf("reload of %s: got exit code %d and %q, want success and no change", m.ID, code, out)
+		}
+		b.checkAllStayAlive(m)
+	}
+	b.AwaitHealthy()
+	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 {
+		b.T.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
+	}
+}
+
+// checkAllStayAlive waits until all members have heard of a reloaded one. After that, nobody may count as dead.
+func (b *sandbox) checkAllStayAlive(reloaded *drill.Member) {
+	b.T.Helper()
+	b.Eventually(5*time.Second, "all members hear each other", b.checkAllAlive)
+	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
+		if err := b.checkAllAlive(b.T.Context()); err != nil {
+			now := []excuse.Period{excuse.At(time.Now())}
+			box.ErrorUnlessStalledAt(b.T, now, "after the reload of %s: %v", reloaded.ID, err)
+		}
+	}
+}
+
+func (b *sandbox) checkAllAlive(ctx context.Context) error {
+	for _, viewer := range b.Members {
+		members, err := viewer.APIClient().Members(ctx)
+		if err != nil {
+			return err
+		}
+		for _, m := range members {
+			if !m.Alive {
+				return fmt.Errorf("%s takes %s for dead, want it alive", viewer.ID, m.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// rollOut restarts every node with a new overlay. The jobs and the reader must work before and after.
+func (b *sandbox) rollOut(line string) {
+	b.T.Helper()
+	b.awaitWork()
+	overlay := files.Write(b.T, filepath.Join(b.Dir, "overlay"), line+"\n")
+	if code, out := command(b.T, "config", "set", "--overlay", overlay, "--wait", "--home", b.Members[0].Home); code != 0 {
+		b.T.Fatal(out)
+	}
+	b.AwaitHealthy()
+	b.awaitWork()
+}
+
+// awaitNewSnapshot waits until a member has written one more raft snapshot.
+func (b *sandbox) awaitNewSnapshot(m *drill.Member) {
+	b.T.Helper()
+	pattern := filepath.Join(m.Home, "raft", "snapshots", "*[0-9]", "meta.json") // an unfinished one ends in .tmp
+	before, err := filepath.Glob(pattern)
+	box.Must(b.T, err)
+	b.Eventually(3*time.Minute, "a new raft snapshot of "+m.ID, func(context.Context) error {
+		now, err := filepath.Glob(pattern)
+		if err == nil && slices.Equal(now, before) {
+			err = fmt.Errorf("there are only %q", now)
+		}
+		return err
+	})
 }
 
 // finalize finalizes the upgrade, once the asked member has heard that all run the current program.
@@ -200,17 +178,6 @@ func (b *sandbox) finalize() {
 	if alarms := b.Logged(time.Time{}, "has a different history|went back in time"); len(alarms) > 0 {
 		b.T.Errorf("got alarms about hosts that were put back at %v, want none among mixed releases", alarms)
 	}
-}
-
-// refused kills the managers, and counts the refused entries in their logs, by rule.
-func (b *sandbox) refused() map[string]int {
-	b.T.Helper()
-	box.Must(b.T, b.Kill())
-	r, err := b.Replay()
-	if err != nil || r.Base != 0 {
-		b.T.Fatalf("the logs, from entry %d on: %v", r.Base+1, err)
-	}
-	return r.Refused
 }
 
 // others returns all members but one.

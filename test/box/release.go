@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// NewestRelease is the commit from which a running cluster can be upgraded, and to which it can go back.
+const NewestRelease = "b54aea396"
+
 // BuildAt builds the manager from a commit, below the folder built. It needs a checkout with history.
 func BuildAt(t *testing.T, built, commit string) string {
 	t.Helper()

@@ -12,7 +12,7 @@ import (
 // TestAProgramThatRejectsAnOptionStopsNoNode also follows the hint: the option goes, and the upgrade succeeds.
 func TestAProgramThatRejectsAnOptionStopsNoNode(t *testing.T) {
 	t.Parallel()
-	p := newPackaged(t, thisBuild())
+	p := newPackaged(t)
 	overlay := func(lines string) {
 		rollouts := len(p.rollouts())
 		p.patch(wire.ConfigPatch{Overlay: &lines})

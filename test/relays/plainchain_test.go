@@ -1,7 +1,6 @@
 package relays
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -38,7 +37,6 @@ p2p-max-nodes-per-host = 50
 type plainChain struct {
 	t            *testing.T
 	dir, genesis string
-	program      string // that new relays run; this build if empty
 	key          *k1.PrivateKey
 	producer     *plainNode
 	peer         string       // the address at which other nodes get its blocks
@@ -187,7 +185,7 @@ func (c *plainChain) addRelay(id string, founder *relay, snapshot, settings stri
 	t := c.t
 	t.Helper()
 	r := &relay{
-		t: t, id: id, home: files.Mkdir(t, c.dir, id), program: cmp.Or(c.program, filepath.Join(built, "roundtable")),
+		t: t, id: id, home: files.Mkdir(t, c.dir, id), program: filepath.Join(built, "roundtable"),
 		p2p: box.FreeAddress(t), public: box.FreeAddress(t), http: box.FreeAddress(t),
 	}
 	files.Write(t, filepath.Join(r.home, "nodeos.ini"), nodeSettings+settings+"p2p-peer-address = "+c.peer+"\n")

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
-	"testing"
 	"time"
 
 	"roundtable/api/wire"
@@ -32,41 +30,6 @@ key_file = "jobs.key"
 data = { from = "%[1]s", to = "alice", quantity = "1.0000 SYS", memo = "" }
 `
 )
-
-// TestRollsWithJobsAndAReader takes all members forward, back and forward again, and finalizes. No slot is missed, the
-// jobs fire after every restart, each action takes effect once, and the reader stores every block.
-func TestRollsWithJobsAndAReader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
-	old := box.BuildAt(t, built, beforeFinalBlocks) // before the parallel tests begin, as in TestRollsFromTheRelease
-	syscall.Sync()
-	t.Parallel()
-	b, current := layOut(t, drill.Options{Savanna: true, Readers: 1}), filepath.Join(built, "roundtable")
-	for _, m := range b.Managers() {
-		m.Program = old
-	}
-	b.addRollingJobs()
-	b.Up()
-	b.awaitWork()
-	for _, program := range []string{current, old, current} {
-		holder := b.Get(b.View().Holder())
-		for _, m := range slices.Concat(b.Readers, b.others(holder.ID), []*drill.Member{holder}) {
-			b.Stop(m)
-			m.Program = program
-			box.Must(t, b.StartMember(m))
-			b.AwaitHealthy()
-			b.awaitWork()
-		}
-		b.checkBundles() // so each program continues a store that the other has written to
-	}
-	b.finalize()
-	b.awaitWork()
-	b.checkBundles()
-	b.checkPayments()
-	r := b.CheckSlots(false)
-	t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
-}
 
 func (b *sandbox) addRollingJobs() {
 	files.Write(b.T, filepath.Join(b.JobsDir(), "tick.toml"), rollingSchedule+rollingCommand)
