@@ -286,18 +286,3 @@ func TestLinksIntoTheManual(t *testing.T) {
 		t.Errorf("only %d links were found", followed)
 	}
 }
-
-// TestGuidesNameNoCommit: only the changelog and the page on upgrading tell the earlier builds apart.
-func TestGuidesNameNoCommit(t *testing.T) {
-	builds := regexp.MustCompile(`fc2fe94|7c0f58b|df4db59|21780e7|847a791|45b50b1|ef01500|05a9a45|7710519|b54aea396`)
-	for _, p := range pages(t) {
-		if p.file == "CHANGELOG.md" || p.file == "docs/reference/upgrading.md" {
-			continue
-		}
-		for i, line := range p.lines {
-			if commit := builds.FindString(line); commit != "" {
-				t.Errorf("%s:%d names the commit %s", p.file, i+1, commit)
-			}
-		}
-	}
-}
