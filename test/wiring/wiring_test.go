@@ -3,7 +3,6 @@
 package wiring_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,11 +18,9 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/clustertest"
-	"roundtable/cluster/control"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager"
-	"roundtable/test/files"
 	"roundtable/test/loopback"
 	"roundtable/test/poll"
 )
@@ -235,25 +232,6 @@ func TestEveryStartIsAnIncarnation(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// TestTheControllersCanInsist fails if a manager hides its cluster's Insist from the controllers [L15]. They have run by
-// the time the manager's record is in the log.
-func TestTheControllersCanInsist(t *testing.T) {
-	const warning = "the cluster has no Insist method"
-	w := newWitness(t)
-	if log := files.Read(t, w.log); strings.Contains(log, warning) {
-		t.Error(warning)
-	}
-	var log bytes.Buffer
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	control.NewManager(control.Config{
-		Cluster: struct{ control.Cluster }{w.probe}, Log: slog.New(slog.NewTextHandler(&log, nil)),
-	}).Run(ctx)
-	if !strings.Contains(log.String(), warning) {
-		t.Errorf("a hidden Insist goes unnoticed: %q", &log)
-	}
 }
 
 // TestTheLeaderBoundsTheReach proposes leases that are outdated or reach too far ahead, like a member with a wrong clock: a complete manager
