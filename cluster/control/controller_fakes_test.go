@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control/controltest"
 	"roundtable/fsm"
+	"roundtable/internal/feature/slotloss"
 )
 
 const (
@@ -35,6 +37,7 @@ type signer struct {
 	epoch       uint64
 	first, last chain.Slot
 	view        GateView
+	given       []chain.Slot
 	changed     chan struct{}
 }
 
@@ -77,6 +80,12 @@ func (g *signer) Changed() <-chan struct{} {
 	return g.changed
 }
 
+func (g *signer) GaveSignature(slot chain.Slot) (gave, known bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Contains(g.given, slot), true
+}
+
 // may reports whether the gate would sign a block of that slot.
 func (g *signer) may(slot chain.Slot) bool {
 	g.mu.Lock()
@@ -93,6 +102,7 @@ func (g *signer) sign(slot chain.Slot) bool {
 	defer g.mu.Unlock()
 	g.view.Signed = Record{Epoch: g.epoch, Block: blockOf(slot)}
 	g.view.Given = slot
+	g.given = append(g.given, slot)
 	return true
 }
 
@@ -107,6 +117,8 @@ type nodeos struct {
 	view   NodeView
 	blocks map[uint32]chain.Block
 	calls  []string
+
+	arrivals slotloss.Arrivals
 }
 
 func newNodeos() *nodeos {
@@ -138,6 +150,8 @@ func (n *nodeos) Block(_ context.Context, num uint32) (chain.Block, bool, error)
 }
 
 func (n *nodeos) Signed(chain.Slot, chain.Slot) (int, bool) { return 0, false }
+func (n *nodeos) ReadVotes(context.Context) (Votes, error)  { return n.View().Votes, nil }
+func (n *nodeos) Arrivals() *slotloss.Arrivals              { return &n.arrivals }
 
 // machine is one member of a group. The test sets its clock and runs its controllers.
 type machine struct {

@@ -123,7 +123,7 @@ func newElectorate(t *testing.T) *finalizerCluster {
 	for id := range s.Members {
 		e.setKeys(id, "key-"+id)
 	}
-	e.controllers = []Controller{&finalizerCheckController{Manager: e.Manager, checker: k}, &finalizerController{Manager: e.Manager}}
+	e.controllers = []Controller{&finalizerCheckController{Manager: e.Manager}, &finalizerController{Manager: e.Manager}}
 	return e
 }
 

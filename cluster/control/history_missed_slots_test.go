@@ -24,13 +24,6 @@ func (g rememberingGate) GaveSignature(slot chain.Slot) (gave, known bool) {
 	return slices.Contains(g.signed, slot), slot >= g.since
 }
 
-type receivingNode struct {
-	Node
-	arrivals slotloss.Arrivals
-}
-
-func (n *receivingNode) Arrivals() *slotloss.Arrivals { return &n.arrivals }
-
 func TestRoundMissedExplainsEachSlot(t *testing.T) {
 	const first chain.Slot = 3612 // of bp's window, between alice's and carol's
 	const text = "4 of 12 slots in the window from slot 3612"
@@ -63,7 +56,6 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 			want: "unknown=1st,2nd,11th,12th holder=b previous=alice previous_latency=unknown next=carol next_latency=unknown"},
 		"a gate that has forgotten": {leases: own, by: "b", gate: rememberingGate{since: first + 2},
 			want: "unsigned=11th,12th unknown=1st,2nd holder=b " + neighbors},
-		"a gate that keeps no record": {leases: own, by: "b", want: "unknown=1st,2nd,11th,12th holder=b " + neighbors},
 		"a lease that the state has forgotten": {
 			leases: []fsm.Lease{held("b", "now", first+30, first+40)}, by: "b", gate: rememberingGate{},
 			want: "unknown=1st,2nd,11th,12th " + neighbors},
@@ -73,7 +65,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 			held("a", "x", first-50, first+1), held("b", "now", first+2, first+9), held("a", "x", first+10, first+20)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := &receivingNode{}
+			node := newNodeos()
 			arrive := func(producer string, slot chain.Slot, ms time.Duration) {
 				node.arrivals.Add(producer, slotloss.Arrival{Slot: slot, Latency: ms * time.Millisecond}, slot)
 			}

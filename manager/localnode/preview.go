@@ -24,7 +24,7 @@ func CheckSigner(c *config.Config) (err error) {
 	return err
 }
 
-// CheckFinalizerAt runs only the read-only part of control.FinalizerChecker's Check. The dry run would send a signed
+// CheckFinalizerAt runs only the read-only part of control.Finalizer's Check. The dry run would send a signed
 // actfinkey to the API, and a third party could then broadcast it.
 func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
 	keys []string) (unregistered []string, problem string, err error) {

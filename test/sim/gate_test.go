@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ type gate struct {
 	first   chain.Slot
 	last    chain.Slot
 	view    control.GateView
+	given   []chain.Slot  // the slots that got a signature
 	dead    bool          // its process has ended
 	mute    bool          // the signer refuses at once: requests are recorded but not signed
 	slow    time.Duration // the signer's delay
@@ -118,6 +120,12 @@ func (g *gate) Changed() <-chan struct{} {
 	return g.changed
 }
 
+func (g *gate) GaveSignature(slot chain.Slot) (gave, known bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Contains(g.given, slot), true
+}
+
 // start is nodeos' log line for the start of a block.
 func (g *gate) start(slot chain.Slot) {
 	g.mu.Lock()
@@ -189,6 +197,7 @@ func (g *gate) answer(slot chain.Slot, inTime bool) bool {
 		return false
 	}
 	g.view.Given = max(g.view.Given, slot)
+	g.given = append(g.given, slot)
 	return true
 }
 

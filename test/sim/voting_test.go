@@ -12,7 +12,7 @@ import (
 )
 
 // voting models our finalizer. Each member's node has a key, and the active one votes for the blocks that its node
-// adopts. It is also the control.FinalizerChecker of all members.
+// adopts. It is also the control.Finalizer of all members.
 type voting struct {
 	switchable bool // the members have a [finalizer] section
 

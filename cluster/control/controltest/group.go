@@ -46,6 +46,7 @@ type Group struct {
 	changed     chan struct{}
 	Reports     map[string]health.Peer
 	DiskStalled bool
+	Followers   []string // the members that have accepted an entry from the current leader
 	// Before is called before each proposal is applied. If it fails, the proposer gets the error and nothing is
 	// applied.
 	Before     func(fsm.Command) error
@@ -98,6 +99,21 @@ func (g *Group) Propose(_ context.Context, c fsm.Command, key string) (uint64, e
 	g.changed = make(chan struct{})
 	return result.Index, result.Err
 }
+
+// Insist implements control.Cluster. The group's leader never changes, so one attempt is all there is.
+func (g *Group) Insist(ctx context.Context, c fsm.Command, _ time.Duration) error {
+	_, err := g.Propose(ctx, c, "")
+	return err
+}
+
+// AnsweredLease implements control.Cluster. Every member has applied the log, so the answer is the applied lease.
+func (g *Group) AnsweredLease() (fsm.Lease, <-chan struct{}) {
+	s, changed := g.View()
+	return s.Lease, changed
+}
+
+// FollowedBy implements control.Cluster.
+func (g *Group) FollowedBy(member string) bool { return slices.Contains(g.Followers, member) }
 
 // Set changes the state directly, to set up a test.
 func (g *Group) Set(f func(*fsm.State)) {

@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/controltest"
 	"roundtable/fsm"
+	"roundtable/internal/feature/slotloss"
 )
 
 const (
@@ -34,6 +35,8 @@ type nodeos struct {
 	mu   sync.Mutex
 	view control.NodeView
 	gate control.GateView
+
+	arrivals slotloss.Arrivals
 }
 
 func (n *nodeos) View() control.NodeView {
@@ -47,6 +50,9 @@ func (*nodeos) Pause(context.Context) error                                     
 func (*nodeos) Resume(context.Context) error                                    { return nil }
 func (*nodeos) Block(context.Context, uint32) (b chain.Block, ok bool, _ error) { return b, false, nil }
 func (*nodeos) Signed(chain.Slot, chain.Slot) (int, bool)                       { return 0, false }
+
+func (n *nodeos) ReadVotes(context.Context) (control.Votes, error) { return n.View().Votes, nil }
+func (n *nodeos) Arrivals() *slotloss.Arrivals                     { return &n.arrivals }
 
 type signer struct{ *nodeos }
 
@@ -64,6 +70,9 @@ func (g signer) Close(epoch uint64) control.Record {
 }
 
 func (signer) Seal(string) {}
+
+// GaveSignature knows of no signature, since this node produces no blocks.
+func (signer) GaveSignature(chain.Slot) (gave, known bool) { return false, true }
 
 func (g signer) View() control.GateView {
 	g.mu.Lock()

@@ -16,7 +16,6 @@ import (
 type (
 	node struct {
 		control.Node
-		capability.VoteReader[control.Votes]
 	}
 	updater struct {
 		operations.NodeUpdater
@@ -33,18 +32,16 @@ func expectLack(t *testing.T, err error, option string) {
 
 func TestNewControl(t *testing.T) {
 	for option, remove := range map[string]func(*control.Config){
-		"":                func(*control.Config) {},
-		"Jumped":          func(c *control.Config) { c.Jumped = nil },
-		"OnFatal":         func(c *control.Config) { c.OnFatal = nil },
-		"MinSlots":        func(c *control.Config) { c.MinSlots = 0 },
-		"Node":            func(c *control.Config) { c.Node, c.Finalizer = nil, nil },
-		"Gate":            func(c *control.Config) { c.Gate = nil },
-		"Node.ReadVotes":  func(c *control.Config) { c.Node = struct{ control.Node }{c.Node} },
-		"Finalizer.Check": func(c *control.Config) { c.Finalizer = struct{ control.Finalizer }{c.Finalizer} },
+		"":         func(*control.Config) {},
+		"Jumped":   func(c *control.Config) { c.Jumped = nil },
+		"OnFatal":  func(c *control.Config) { c.OnFatal = nil },
+		"MinSlots": func(c *control.Config) { c.MinSlots = 0 },
+		"Node":     func(c *control.Config) { c.Node, c.Finalizer = nil, nil },
+		"Gate":     func(c *control.Config) { c.Gate = nil },
 	} {
 		c := control.Config{
 			Record: fsm.Member{ID: "a"}, Jumped: func() bool { return false }, OnFatal: func(error) {}, MinSlots: 4,
-			Node: node{}, Gate: struct{ control.Gate }{}, Finalizer: struct{ control.FinalizerChecker }{},
+			Node: node{}, Gate: struct{ control.Gate }{}, Finalizer: struct{ control.Finalizer }{},
 		}
 		remove(&c)
 		_, err := NewControl(c)
