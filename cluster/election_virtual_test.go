@@ -337,8 +337,8 @@ func TestVirtualNoSecondCandidate(t *testing.T) {
 	})
 }
 
-// TestVirtualOnlyRaftElects: nobody is called while the lease is fixed or nobody holds it, and no process is asked that may be
-// an older program.
+// TestVirtualOnlyRaftElects: nobody is called while the lease is fixed or nobody holds it, and no process is asked that is
+// not the recorded one.
 func TestVirtualOnlyRaftElects(t *testing.T) {
 	record := func(w *leasedWorld, change func(*fsm.Member)) fsm.Command {
 		s, _ := w.members["m1"].View()
@@ -350,7 +350,6 @@ func TestVirtualOnlyRaftElects(t *testing.T) {
 		"the switch": func(w *leasedWorld) fsm.Command {
 			return fsm.PatchCluster{FixedLease: new(true)}
 		},
-		"an older program": func(w *leasedWorld) fsm.Command { return record(w, func(m *fsm.Member) { m.EntryVersion = 5 }) },
 		"another process than the recorded one": func(w *leasedWorld) fsm.Command {
 			return record(w, func(m *fsm.Member) { m.Incarnation = w.hub.Config("m3").Incarnation })
 		},

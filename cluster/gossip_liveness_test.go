@@ -59,7 +59,7 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	var b beat
 	fill(reflect.ValueOf(&b).Elem())
 	liveness, _ := splitReport(largestReport())
-	b.ID, b.Liveness, b.Report, b.Alert = strings.Repeat("m", longestName), &liveness, nil, nil
+	b.ID, b.Liveness = strings.Repeat("m", longestName), &liveness
 	b.Group = recoveredGroup(randomHex()+".998."+randomHex()+"/m", b.ID)
 	b.Has = make([]uint32, numDocuments)
 	for i := range b.Has {

@@ -72,10 +72,3 @@ func TestVirtualAnUncommittedExtensionIsNotAnswered(t *testing.T) {
 		return w.extendBesideStalls(false, "m2", "m3") // no majority can write
 	})
 }
-
-// An older member would reject an answer with a field that it does not know.
-func TestVirtualAnswersWaitForEntryVersion9(t *testing.T) {
-	leased(t, 3, func(w *leasedWorld) error {
-		return errors.Join(w.setEntryVersion(8), w.extendBesideStalls(false, "m2"))
-	})
-}

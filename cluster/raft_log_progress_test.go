@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"encoding/json"
-	"strings"
 	"testing"
 	"time"
 
@@ -53,11 +51,8 @@ func TestAStallIsSeenAfterTheClockWasSetBack(t *testing.T) {
 	}
 }
 
-func TestAnAlertFitsAPacketAndExpires(t *testing.T) {
-	a, now := truncateAlert(health.Alert{Code: "x", Detail: strings.Repeat("<é", 900)}), time.Unix(100, 0)
-	if encoded, _ := json.Marshal(a); len(encoded) > maxAlertBytes || !strings.HasPrefix(a.Detail, "<é") {
-		t.Errorf("%d bytes: %s", len(encoded), encoded)
-	}
+func TestAnAlertExpires(t *testing.T) {
+	a, now := health.Alert{Code: "x"}, time.Unix(100, 0)
 	g := &gossip{alerts: map[string][]receivedAlert{}}
 	g.recordAlerts("b", []health.Alert{a}, now)
 	g.recordAlerts("b", []health.Alert{a}, now)

@@ -41,9 +41,6 @@ func TestChainIsCorrected(t *testing.T) {
 			s.Members["c"] = fsm.Member{ID: "c", Witness: true, EntryVersion: fsm.EntryVersion}
 			delete(p, "c")
 		}},
-		{name: "a member cannot read the entry", bound: firstChain, change: func(s *fsm.State, _ map[string]health.Peer) {
-			s.Members["c"] = fsm.Member{ID: "c", EntryVersion: 5}
-		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, peers := world()

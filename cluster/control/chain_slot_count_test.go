@@ -11,28 +11,24 @@ func TestPlanRecount(t *testing.T) {
 	signed := fsm.Window{Producer: "bp", First: 120, Due: 10, Signed: 10, Slots: "..ssssssssss"}
 	missed := fsm.Window{Producer: "bp", First: 120, Due: 10, Missed: 10, Slots: "..mmmmmmmmmm"}
 	for name, tc := range map[string]struct {
-		version                      uint32
-		lib                          chain.Slot
-		forgot, final, holds, before bool // before: this process has corrected it once
-		want                         fsm.Command
+		lib                  chain.Slot
+		forgot, final, holds bool
+		want                 fsm.Command
 	}{
-		"irreversible":              {version: 6, lib: 131, want: fsm.SettleWindow{Window: missed}},
-		"still reversible":          {version: 6, lib: 130},
-		"the node does not know it": {version: 6, lib: 131, forgot: true},
-		"final already":             {version: 6, lib: 131, final: true},
-		"the holder overrules":      {version: 6, lib: 131, final: true, holds: true, want: fsm.SettleWindow{Window: missed}},
-		"with an old member":        {version: 5, lib: 131, want: fsm.PutWindow{Window: missed}},
-		"with an old member, again": {version: 5, lib: 131, before: true},
+		"irreversible":              {lib: 131, want: fsm.SettleWindow{Window: missed}},
+		"still reversible":          {lib: 130},
+		"the node does not know it": {lib: 131, forgot: true},
+		"final already":             {lib: 131, final: true},
+		"the holder overrules":      {lib: 131, final: true, holds: true, want: fsm.SettleWindow{Window: missed}},
 	} {
 		s := fsm.New()
 		s.Cluster.Producers = []string{"bp"}
-		s.Members = map[string]fsm.Member{"a": {EntryVersion: tc.version}}
 		s.Round.Windows = []fsm.Window{signed}
 		if tc.final {
 			s.Round.Final = []chain.Slot{120}
 		}
 		local := localChain{final: tc.lib, signed: func(_, _ chain.Slot) (int, bool) { return 0, !tc.forgot }}
-		if got := planRecount(s, local, tc.holds, map[chain.Slot]bool{120: tc.before}); got != tc.want {
+		if got := planRecount(s, local, tc.holds); got != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -71,7 +67,7 @@ func TestAWindowOfARemovedProducerIsNotRecounted(t *testing.T) {
 	noBlocks := func(_, _ chain.Slot) (int, bool) { return 0, true }
 	local := localChain{head: 200, final: 200, signed: noBlocks}
 	want := fsm.Window{Producer: "bp", First: 132, Due: 12, Missed: 12}
-	if got := planRecount(s, local, true, nil); got != (fsm.SettleWindow{Window: want}) {
+	if got := planRecount(s, local, true); got != (fsm.SettleWindow{Window: want}) {
 		t.Errorf("irreversible: got %+v, want %+v", got, want)
 	}
 	if got, _ := planOrphaned(s, local); got != want {

@@ -396,12 +396,6 @@ func TestPlanWindow(t *testing.T) {
 			t.Errorf("%s: %+v %v, want %+v", c.name, got, ok, c.want)
 		}
 	}
-	old := s.Members["b"]
-	old.EntryVersion = 4
-	s.Members["b"] = old
-	if got, ok := planWindow(s, 124, func(chain.Slot) (string, bool) { return "bp", true }, all); !ok || got.Slots != "" || got.Signed != 12 {
-		t.Errorf("a member of an older program reads %+v, %v", got, ok)
-	}
 }
 
 func TestLastPossiblySigned(t *testing.T) {

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -65,15 +64,6 @@ func TestHandoffWithoutAHolder(t *testing.T) {
 					m.group.State.Lease, o, c.failure == "", c.failure)
 			}
 		})
-	}
-}
-
-func TestHandoffWithoutAHolderBesideAnOlderMember(t *testing.T) {
-	s, peers := strandedWorld()
-	s.Members["a"] = fsm.Member{ID: "a", Incarnation: incA, EntryVersion: 5}
-	_, err := newMachine(t, newGroup(s, peers), "b", incB).Handoff(t.Context(), "c", "now", "")
-	if r := (*fsm.Refusal)(nil); !errors.As(err, &r) || !strings.Contains(r.Hint, "roundtable maintenance off") {
-		t.Errorf("got %v", err)
 	}
 }
 

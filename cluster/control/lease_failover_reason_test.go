@@ -6,9 +6,9 @@ import (
 	"roundtable/fsm"
 )
 
-// While an older program is a member, a grant is stored without its details, and its reason must give the same ones.
+// A grant from before entry version 6 was stored without details, and its reason must give the same ones.
 // Otherwise a late foreign block would count against a lease that an operator has taken over (grantedAfter).
-func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
+func TestAGrantsReasonImpliesItsDetails(t *testing.T) {
 	away := &fsm.Yielded{From: 900}
 	for name, c := range map[string]struct {
 		change func(*leaseInput)

@@ -57,7 +57,6 @@ func TestWhichFinalBlockIsRecorded(t *testing.T) {
 		"not from a fork":             {all(lib(99), otherFinalAt(92)), 0},
 		"not before the node's head has been seen": {
 			all(lib(99), func(c *scene) { c.node.view.Head.ID = blockOf(7).ID }), 0},
-		"not while a member cannot read it": {all(lib(99), record("c", func(m *fsm.Member) { m.EntryVersion = 4 })), 0},
 	}.check(t, follows(90, 95, 100), func(c *scene) uint32 { return c.newFinal(c.s).Num })
 }
 

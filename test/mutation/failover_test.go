@@ -32,12 +32,6 @@ var _ = register(
 		pkg:   "fsm/model", by: []string{"TestNoSlotIsSignedTwice"},
 		world: "a holder that gets the lease back signs the slots of the holder in between",
 	},
-	mutant{
-		name: "leader: sends the lease to an older member", guard: answers, file: "cluster/propose_answer.go",
-		edits: []string{" || !leaseanswer.InUse(s)", ""},
-		pkg:   "cluster", by: []string{"TestVirtualAnswersWaitForEntryVersion9"},
-		world: "an older holder rejects every answer",
-	},
 	inControl(ownLog, "holder: goes on by answers alone", "lease_release.go",
 		"case in.logLag >= maxLogLag &&", "case false &&", "TestAHolderWhoseLogStaysBehindGivesWay",
 		"no handoff or stop ever reaches it"),

@@ -153,7 +153,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: while the lease is fixed", guard: holderElects, file: "cluster/election.go",
-		edits: []string{" && !s.FixedLease() {", " {", "!s.FixedLease() && heard", "heard"},
+		edits: []string{" && !s.Cluster.FixedLease {", " {", "!s.Cluster.FixedLease && heard", "heard"},
 		pkg:   "cluster", by: []string{"TestVirtualOnlyRaftElects"},
 		world: "an older program closes the stream at the request, with the proposals on it",
 	},

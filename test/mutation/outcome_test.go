@@ -36,7 +36,7 @@ var _ = register(
 	inControl(keepsFinal, "member: gives up another block than the one named", "lease_give_up.go",
 		"atStake != in.giveUp.block {", "false {", "TestOnlyTheNamedBlockIsGivenUp", "an old command is run again, and costs newer blocks"),
 	caughtIn("test/sim", "TestStaleNodesDoNotReplaceFinalBlocks", keepsFinal, "holder: records no final block",
-		"cluster/control/lease_final_block.go", "|| !supportsFinalBlock(s)", "|| true", "the final blocks of the present window are replaced"),
+		"cluster/control/lease_final_block.go", "max(s.Final.Num, 1) || m.forked(s, n)", "max(s.Final.Num, 1) || m.forked(s, n) || true", "the final blocks of the present window are replaced"),
 	inControl(ordinaryDay, "holder: forgets a stall within minutes", "lease_reserve.go",
 		"-24 * time.Hour", "-5 * time.Minute", "TestPlanReserve", "each stall in our window costs slots"),
 	inControl(ordinaryDay, "holder: takes an election for a stall", "lease_extend.go", "if leader == c.leader {", "if true {",

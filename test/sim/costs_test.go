@@ -144,8 +144,8 @@ func TestWhatAFaultCosts(t *testing.T) {
 	}
 	const long, stall = 4 * time.Second, 3 * time.Second
 	near := apart(40 * time.Millisecond)
-	five, full, older, far, farthest := near, near, near, apart(100*time.Millisecond), apart(200*time.Millisecond)
-	five.Members, full.Fill, older.Older = 5, span(100*time.Millisecond), true
+	five, full, far, farthest := near, near, apart(100*time.Millisecond), apart(200*time.Millisecond)
+	five.Members, full.Fill = 5, span(100*time.Millisecond)
 	for _, row := range []struct {
 		name          string
 		world         schedule
@@ -183,8 +183,6 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"after the leader's pause, holder killed", near, killAfter("freeze", "leader", stall), 2, 2},
 		{"after a standby's disk stalled, holder killed", near, killAfter("disk-stall", "other", stall), 2, 2},
 		{"holder killed while it leads", near, killLeadingHolder, 2, 2},
-		{"version 8, holder killed", older, hit("kill", "holder", long), 1, 2},
-		{"version 8, holder's disk hangs", older, hit("disk-stall", "holder", long), 1, 3},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			l := measure(t, row.world, row.fault, 11, row.worst)

@@ -47,9 +47,6 @@ func (w *world) start(m *member) error {
 		Node:   m.node, Gate: m.gate, Now: m.clock.Now, Log: logger, Jumped: func() bool { return g.checkClocks() != 0 },
 		OnFatal: c.OnFatal, MinSlots: uint64(config.Default().Raft.MinSlots()), ChainMayExist: w.existingChain,
 	}
-	if w.sched.Older {
-		conf.Record.EntryVersion = 8
-	}
 	m.homeNow = newHome(m)
 	ops := operations.Config{ID: m.id, Incarnation: c.Incarnation, Node: m.node, Gate: m.gate, Updater: m.homeNow, Now: m.clock.Now, Log: logger}
 	if w.store != nil {

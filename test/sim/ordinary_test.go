@@ -38,7 +38,6 @@ type day struct {
 	finality  finality
 	hosts     hosts
 	neighbors neighbors
-	older     bool               // see schedule.Older
 	fault     func(*world) error // begins with the day; nil: none
 }
 
@@ -74,7 +73,7 @@ func (d day) inWorld(t *testing.T, story func(*world) error) {
 	runtime.GC()
 	mathrand.Seed(int64(d.seed)) //nolint:staticcheck // the libraries use the global generator
 	s := apart(d.hosts.roundTrip)
-	s.Seed, s.Producers, s.Older = d.seed, d.producers, d.older
+	s.Seed, s.Producers = d.seed, d.producers
 	var w *world
 	var err error
 	bubble(t, func() {

@@ -18,21 +18,16 @@ func (f fixedView) View() UpdaterView { return f.view }
 func TestTheLeaderKeepsAVersionThatWasChosenByHand(t *testing.T) {
 	for name, tc := range map[string]struct {
 		view     UpdaterView
-		version  uint32 // of the oldest member's entries
 		restarts int
 	}{
-		"a switch by hand":                {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v1"}, fsm.EntryVersion, 0},
-		"a missed rollback":               {UpdaterView{Tag: "v2", Runs: "v2"}, fsm.EntryVersion, 1},
-		"the cluster has moved on since":  {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v0"}, fsm.EntryVersion, 1},
-		"the version cannot be started":   {UpdaterView{Tag: "v2", Replaces: "v1"}, fsm.EntryVersion, 1},
-		"an older member cannot learn it": {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v1"}, 11, 1},
+		"a switch by hand":               {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v1"}, 0},
+		"a missed rollback":              {UpdaterView{Tag: "v2", Runs: "v2"}, 1},
+		"the cluster has moved on since": {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v0"}, 1},
+		"the version cannot be started":  {UpdaterView{Tag: "v2", Replaces: "v1"}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, peers := world()
 			s.Homes = map[string]fsm.Home{"b": {Tag: "v1", Runs: fsm.Runs{Tag: "v1"}}}
-			oldest := s.Members["c"]
-			oldest.EntryVersion = tc.version
-			s.Members["c"] = oldest
 			group := newGroup(s, peers)
 
 			b := newMachine(t, group, "b", incB)

@@ -88,7 +88,6 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 		"also in a rollout":              {twoDone(fsm.KindRollout).with(noted), rollback + " configuration"},
 		"and after the last member":      {upgrade().with(noted).done("a", "b", "c"), rollback},
 		"and after a cancel":             {upgrade().with(noted).with(func(w *operationFixture) { w.op.Roll.Cancel = true }), rollback},
-		"the report does at version 8":   {upgrade().atVersion(8).crashed("c", time.Second), rollback},
 		"an earlier crash is not ours":   {upgrade().crashed("c", time.Hour), waits},
 		"a crash in another rollout":     {twoDone(fsm.KindRollout).with(alone).crashed("b", time.Second).crashed("c", time.Second), "failed: a is the last"},
 	} {

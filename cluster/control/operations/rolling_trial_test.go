@@ -105,7 +105,6 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		},
 		"one kill":               {lost().with(killed), "verdict: b: its node died"},
 		"a hang":                 {lost().sick("b"), "verdict: b: its node failed"},
-		"a hang at version 9":    {lost().sick("b").atVersion(9), "turn roll back of b"},
 		"the report may be late": {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
 		"one stall of the host":  {lost(), "handoff to "},
 		"a power cut in its window": {
@@ -166,15 +165,13 @@ func TestAFailoverInATrialGoesToTheUnchangedNode(t *testing.T) {
 
 func TestAFailedTrialIsNotRepeatedAutomatically(t *testing.T) {
 	for name, c := range map[string]struct {
-		version uint32
 		verdict *fsm.Verdict
 		want    bool
 	}{
-		"after a verdict":          {10, &fsm.Verdict{Member: "b"}, false},
-		"after another failure":    {10, nil, true},
-		"if the state cannot tell": {9, nil, false},
+		"after a verdict":       {&fsm.Verdict{Member: "b"}, false},
+		"after another failure": {nil, true},
 	} {
-		w := beforeTrial(fsm.KindRollout).handingOver().atVersion(c.version)
+		w := beforeTrial(fsm.KindRollout).handingOver()
 		w.op.Outcome, w.op.Roll.Verdict = fsm.Failed, c.verdict
 		w.s.Operations, w.s.Homes["a"] = []fsm.Operation{w.op}, fsm.Home{Runs: fsm.Runs{Offers: "x", Auto: true}}
 		if got := planRollout(w.s, w.peers, w.at); len(got) > 0 != c.want {

@@ -29,6 +29,6 @@ func TestProgressIsTyped(t *testing.T) {
 	}
 	waiting, staged := fsm.Part{Text: holdsReason}, fsm.Part{Text: needsSnapshot}
 	if !waiting.Has(fsm.CauseHoldsLease) || !staged.Has(fsm.CauseNeedsSnapshot) {
-		t.Error("the texts do not give their causes while an older program is a member")
+		t.Error("the texts of stored reports without a cause do not imply theirs")
 	}
 }
