@@ -81,7 +81,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	switch err := c.proposeTo(ctx, r, fence); {
 	case errors.Is(err, errNotAppended), errors.Is(err, ErrUnknownOutcome):
 		return err
-	case err != nil: // for example, the cluster is pinned to an older version of the entry format
+	case err != nil:
 		c.log.Warn("the lost history is not fenced", logkey.Err, err)
 		text += ", and its jobs may run again"
 	}

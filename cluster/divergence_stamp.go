@@ -9,7 +9,7 @@ import (
 )
 
 // A leader stamps its entries and requests, so that a follower can compare histories. The stamps go into fields that
-// raft carries but does not interpret, so older versions ignore them and the entry version need not change.
+// raft carries but does not interpret, so they are no part of the entry format.
 
 // A stamp is a number written by a leader, together with the id of its process. The zero stamp means unknown.
 //
@@ -21,7 +21,7 @@ type stamp struct {
 	number  uint64
 }
 
-// stampPrefix distinguishes a stamp from the address that older versions send.
+// stampPrefix distinguishes a stamp from the address that raft itself puts there.
 const stampPrefix = "\x00\x01"
 
 func (s stamp) encode() []byte {

@@ -58,7 +58,8 @@ func planScheduledHandoff(
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
 	_, parent := handoffInProgress(s)
-	start, _ := markIfVacant(NewHandoff(to, h.When, parent, now), s, peers, now) // a vacancy is handled below
+	start := NewHandoff(to, h.When, parent, now)
+	start.Vacant = stranded(s, peers, now)
 	switch {
 	case h.To != "" && !known:
 		return fsm.FireHandoff{ID: id, Skip: h.To + " is no longer a member"}, true

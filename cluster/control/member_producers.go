@@ -23,8 +23,7 @@ func lacksAccounts(s *fsm.State, id string) bool {
 }
 
 // checkProducers refuses to add an account that a member would not sign for, or to remove one that a member still signs
-// for. Member records list accounts only once a Roundtable upgrade is finalized; until then, only this member (self) is
-// checked.
+// for. This member's own record may lag behind its configuration, so self replaces it.
 func checkProducers(s *fsm.State, self fsm.Member, want []string) error {
 	var problems []string
 	for _, id := range s.MemberIDs() {

@@ -1,7 +1,6 @@
 package health
 
-// Heartbeat describes a member's calls to an outside monitor (notify.heartbeat_file). It is zero if none is configured,
-// or if the member runs an older release.
+// Heartbeat describes a member's calls to an outside monitor (notify.heartbeat_file). It is zero if none is configured.
 type Heartbeat struct {
 	On bool `json:"o,omitempty"`
 	// AgeMs is the time since the monitor last accepted a call from this member; 0: never. Unlike a timestamp, it does

@@ -1,7 +1,7 @@
 package health
 
 // Problems is a set of problems that a member has at the moment. A configuration problem raises one alarm when it
-// begins, and stays in the report until it is fixed. Older members report none.
+// begins, and stays in the report until it is fixed.
 type Problems uint8
 
 // The possible problems. Their values are part of the gossip format.

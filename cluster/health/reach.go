@@ -12,14 +12,12 @@ type Reach struct {
 	Node  uint32 `json:"n,omitempty"`
 	Links *Links `json:"l,omitempty"` // nil: unknown
 
-	// Settings is derived from secrets, so it must never reach the API or a log. It is nil if unknown, or from an older
-	// release.
+	// Settings is derived from secrets, so it must never reach the API or a log. It is nil if unknown.
 	Settings *sharedconf.Summary `json:"s,omitempty"`
 }
 
 // Links are the p2p connections over which a member's node exchanges blocks. If it has an outgoing connection to an
-// outside peer, Hosts and Outside omit incoming peers, which may get their blocks only from us. Older releases list all
-// peers.
+// outside peer, Hosts and Outside omit incoming peers, which may get their blocks only from us.
 type Links struct {
 	Members []string `json:"m,omitempty"` // the members whose nodes it is connected to
 	Hosts   []string `json:"h,omitempty"` // the other members on whose hosts it has an outside peer
