@@ -13,12 +13,6 @@ func TestMonthlyDownload(t *testing.T) {
 		"d": {ID: "d", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: fsm.Stored{Data: 900, Stored: 10}},
 		"s": {ID: "s", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: fsm.Stored{Data: 9, Stored: 3}},
 	}
-	daily := fsm.Plan{Name: fsm.KindVerify, Every: day, Task: fsm.Task{Copies: fsm.CopiesData}}
-	state.Members = map[string]fsm.Member{"a": {EntryVersion: repositorySizeSince - 1}}
-	if got, want := monthlyDownload(state, daily, now), int64(30*900); got != want {
-		t.Errorf("before the repository's size is known: got %d bytes, want %d", got, want)
-	}
-	state.Members = nil
 	state.Series = []fsm.BackupSeries{{Copies: fsm.CopiesData, Retained: 490}}
 	for want, p := range map[int64]fsm.Plan{
 		90:     {Cron: "30 3 * * *", Task: fsm.Task{Copies: fsm.CopiesSnapshot}},

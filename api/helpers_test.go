@@ -73,7 +73,7 @@ func newWorld(t testing.TB) *world {
 			r.Head = chain.Block{Slot: slotNow, Num: 1000, ID: strings.Repeat("0", 64)}
 		}
 		if id == "a" {
-			r.Reserve = health.Reserve{Ms: 12, Cause: health.ReserveCommit}
+			r.Reserve = health.Reserve{Ms: 12, Cause: health.ReserveConstant}
 		}
 		w.apply(t, fsm.PutMember{Member: m})
 		w.peers[id] = health.Peer{Report: r, Seen: now.Add(-300 * time.Millisecond), Alive: true, RTT: time.Millisecond}

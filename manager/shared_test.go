@@ -20,9 +20,6 @@ func TestKeepRulesApplyOnlyWhenAgreed(t *testing.T) {
 		summary.AddRules(repository, sharedconf.Hash(rules))
 		return health.Peer{Alive: alive, Report: health.Report{Reach: &health.Reach{Settings: summary}}}
 	}
-	silent := func(version uint32) health.Peer {
-		return health.Peer{Alive: true, Report: health.Report{EntryVersion: version}}
-	}
 	agrees := peer(true, "main", "ours")
 	for name, c := range map[string]struct {
 		others []health.Peer
@@ -32,8 +29,7 @@ func TestKeepRulesApplyOnlyWhenAgreed(t *testing.T) {
 		"one differs":                 {[]health.Peer{agrees, peer(true, "main", "theirs")}, false},
 		"one differed before it died": {[]health.Peer{agrees, peer(false, "main", "theirs")}, false},
 		"another repository":          {[]health.Peer{peer(true, "other", "theirs")}, true},
-		"one is starting":             {[]health.Peer{agrees, silent(10)}, false},
-		"an older program":            {[]health.Peer{silent(9)}, true},
+		"one is starting":             {[]health.Peer{agrees, {Alive: true}}, false},
 		"nobody was heard":            {[]health.Peer{{}}, false},
 		"one confirms":                {[]health.Peer{{}, agrees}, true},
 	} {

@@ -106,14 +106,10 @@ func TestReserve(t *testing.T) {
 		f.hold("b")
 		f.report(func(r *health.Report) { r.Reserve = health.Reserve{Ms: ms, Cause: cause} }, "b")
 	}
-	older := func(m *fsm.Member) { m.EntryVersion = 5 }
 	for want, change := range map[string]func(*fixture){
-		"12 commit: it covers the second slowest commit of the last day": func(*fixture) {},
-		"0 commit: it covers the second slowest commit of the last day": func(f *fixture) {
-			reports(f, 0, health.ReserveCommit)
-		},
-		"700 pause: it covers repeated pauses of the manager of b": func(f *fixture) {
-			reports(f, 700, health.ReservePause)
+		"12 constant: it is set by the slots setting as long as a standby can take over": func(*fixture) {},
+		"0 constant: it is set by the slots setting as long as a standby can take over": func(f *fixture) {
+			reports(f, 0, health.ReserveConstant)
 		},
 		"2000 alone: no other member could take over; this is the limit, lease.slots": func(f *fixture) {
 			reports(f, 2000, health.ReserveAlone)
@@ -124,11 +120,6 @@ func TestReserve(t *testing.T) {
 		`5 moon: b reports the cause "moon"`: func(f *fixture) { reports(f, 5, "moon") },
 		"fixed 2000 switch: the setting fixed_lease is on": func(f *fixture) {
 			f.apply(fsm.PatchCluster{FixedLease: new(true)})
-		},
-		"fixed 2000 older_member: member w runs an older version of Roundtable": func(f *fixture) { f.member("w", older) },
-		"fixed 2000 older_member: members c, w run an older version of Roundtable": func(f *fixture) {
-			f.member("w", older)
-			f.member("c", older)
 		},
 		"unknown: holder b has not reported it": func(f *fixture) { reports(f, 0, "") },
 		"unknown: holder c has not reported it": func(f *fixture) {
@@ -142,7 +133,7 @@ func TestReserve(t *testing.T) {
 		"unknown: the cluster has no configuration yet": func(f *fixture) { f.State = fsm.New() },
 	} {
 		f := newFixture(t)
-		reports(f, 12, health.ReserveCommit)
+		reports(f, 12, health.ReserveConstant)
 		change(f)
 		r := f.Lease().Reserve
 		got := r.Cause + ": " + r.Reason

@@ -72,24 +72,21 @@ func TestAlarmLastsAsLongAsItsCause(t *testing.T) {
 	dead := func(p *health.Peer) { p.Alive, p.Report.Problems = false, health.ConfigInvalid }
 	for name, tc := range map[string]struct {
 		alarm      fsm.RaiseAlarm // not in the history if it has no text
-		version    uint32         // of member b
 		peer       func(*health.Peer)
 		soon, late bool // whether it is shown after a minute, and after a day
 	}{
-		"invalid config.toml":       {invalid, 6, problem(health.ConfigInvalid), true, true},
-		"not in the history":        {fsm.RaiseAlarm{Name: "config"}, 6, problem(health.ConfigInvalid), true, true},
-		"member dead":               {invalid, 6, dead, true, true},
-		"fixed":                     {invalid, 6, func(p *health.Peer) { p.Report.ConfigOK = true }, false, false},
-		"only another problem":      {invalid, 6, problem(health.BackupFileMissing), false, false},
-		"previous release":          {legacy, 5, problem(0), true, true},
-		"release without ConfigOK":  {legacy, 4, problem(0), true, false},
-		"invalid node config":       {rejected, 6, problem(health.NodeConfigInvalid), true, true},
-		"node config fixed":         {rejected, 6, problem(0), false, false},
-		"node still down":           {dirty, 6, func(p *health.Peer) { p.Report.Node = "failed" }, true, true},
-		"node has a head after all": {dirty, 6, func(p *health.Peer) { p.Report.Head.Slot += 10 }, false, false},
+		"invalid config.toml":       {invalid, problem(health.ConfigInvalid), true, true},
+		"not in the history":        {fsm.RaiseAlarm{Name: "config"}, problem(health.ConfigInvalid), true, true},
+		"member dead":               {invalid, dead, true, true},
+		"fixed":                     {invalid, func(p *health.Peer) { p.Report.ConfigOK = true }, false, false},
+		"only another problem":      {invalid, problem(health.BackupFileMissing), false, false},
+		"stored without a cause":    {legacy, problem(0), true, true},
+		"invalid node config":       {rejected, problem(health.NodeConfigInvalid), true, true},
+		"node config fixed":         {rejected, problem(0), false, false},
+		"node still down":           {dirty, func(p *health.Peer) { p.Report.Node = "failed" }, true, true},
+		"node has a head after all": {dirty, func(p *health.Peer) { p.Report.Head.Slot += 10 }, false, false},
 	} {
 		f := newFixture(t)
-		f.member("b", func(m *fsm.Member) { m.EntryVersion = tc.version })
 		if tc.alarm.Text != "" {
 			f.apply(tc.alarm)
 		}

@@ -21,7 +21,7 @@ func TestEachKindsVerificationIsJudged(t *testing.T) {
 		wantDay   int64 // of the first alert
 	}{
 		"sound":                  {version: 10, keepFirst: true},
-		"sound, not finalized":   {version: 9, keepFirst: true},
+		"stored at version 9":    {version: 9, keepFirst: true},
 		"a plan for old backups": {version: 10, keepFirst: true, planFrom: 40},
 		"data fails":             {version: 10, failing: fsm.CopiesData, wantDay: 24},
 		"snapshots fail":         {version: 10, failing: fsm.CopiesSnapshot, wantDay: 24},

@@ -45,7 +45,7 @@ type member struct {
 	refused     bool // the chat refuses it
 	hangs       bool // the chat never answers it
 	up          bool
-	legacy      *health.Report // while it is stopped: the report of an older version in its place
+	standIn     *health.Report // while it is stopped: the report that the others get in its place
 	alerts      []wire.Alert   // seen by this member only
 }
 
@@ -94,8 +94,8 @@ func (w *world) start(id string) {
 			defer w.mu.Unlock()
 			peers := map[string]health.Peer{}
 			for other, o := range w.members {
-				if o.legacy != nil {
-					peers[other] = health.Peer{Alive: true, Report: *o.legacy}
+				if o.standIn != nil {
+					peers[other] = health.Peer{Alive: true, Report: *o.standIn}
 				}
 				if !o.up || other != id && (m.deaf || m.partitioned || o.partitioned) {
 					continue

@@ -109,11 +109,11 @@ func TestAReceiverThatOnlyOneMemberHas(t *testing.T) {
 	})
 }
 
-// An older member's log cannot be read, so its messages are repeated rather than lost.
-func TestAnOlderMemberDoesNotSilenceTheOthers(t *testing.T) {
+// If a member's log cannot be read, its messages are repeated rather than lost.
+func TestAMemberWithAnUnreadableLogDoesNotSilenceTheOthers(t *testing.T) {
 	simulate(t, 3, func(_ *testing.T, w *world) {
 		w.members["m1"].stop()
-		w.change(func() { w.members["m1"].legacy = &health.Report{Tells: true, Told: []byte{1, 2, 3, 4}} }, time.Minute)
+		w.change(func() { w.members["m1"].standIn = &health.Report{Tells: true, Told: []byte{1, 2, 3, 4}} }, time.Minute)
 		w.change(func() { w.raise("no_holder", wire.Critical, "") }, 2*time.Minute)
 		w.want("m2, begins no_holder")
 	})

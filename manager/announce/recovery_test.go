@@ -92,21 +92,3 @@ func TestABacklogKeepsEachStartWithItsEnd(t *testing.T) {
 		t.Errorf("got %+v, want the page and then seven whole pairs", got)
 	}
 }
-
-// A member of 7710519 shares only the keys of its alerts, and reads only those.
-func TestAnOlderMembersAlertsArePassedOn(t *testing.T) {
-	const told = `{"webhook":{"active":["disk_full\u0000a\u0000"],"log":{"disk_full\u0000a\u0000":{"at":1,
-		"alert":{"code":"disk_full","severity":"critical","member":"a"}}}}}`
-	peers := map[string]health.Peer{"a": {Alive: true, Report: health.Report{Tells: true, Told: []byte(told)}}}
-	r := restore(webhook, savedState{}, time.Unix(1e9, 0))
-	for second := range int64(600) {
-		now := time.Unix(1e9+second, 0)
-		in := input{now: now, others: findSenders(webhook, "b", peers, now)}
-		if due := r.tracker.deliver(in); len(due) > 0 {
-			t.Fatalf("got %+v, want nothing while the older member observes the alert", due)
-		}
-	}
-	if got, want := r.report().Active, []string{"disk_full\x00a\x00"}; !slices.Equal(got, want) {
-		t.Errorf("got the active keys %q, want %q", got, want)
-	}
-}

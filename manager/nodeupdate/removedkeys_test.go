@@ -69,22 +69,17 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 	}
 }
 
-func TestAnEarlierReleasesKeyStaysInTheTemplateUntilFinalized(t *testing.T) {
-	for version, want := range map[uint32]bool{keyFileVersion - 1: true, keyFileVersion: false} {
-		r := newIdleRig(t)
-		r.earlierRelease()
-		r.File("finalizer.json", `{"key": "`+blsKey+`"}`)
-		u, state := r.prepare(), &fakeState{}
-		state.set(&fsm.State{Members: map[string]fsm.Member{"m1": {EntryVersion: version}}}, false)
-		var cluster stateView = state
-		u.cluster.Store(&cluster)
-		r.Template("max-clients = 7")
-		u.checkDisk()
-		template, _, err := u.template()
-		inTemplate, inFile := slices.Contains(finalizerkey.Keys(template), blsKey), finalizerkey.Exists(r.Cfg.Manager.Home)
-		if err != nil || inTemplate != want || inFile == want || u.View().Offers == "" {
-			t.Errorf("version %d: got in template = %v, in file = %v, offer %q, %v; want in template = %v, and an offer",
-				version, inTemplate, inFile, u.View().Offers, err, want)
-		}
+func TestAnEarlierReleasesKeyMovesToTheKeyFile(t *testing.T) {
+	r := newIdleRig(t)
+	r.earlierRelease()
+	r.File("finalizer.json", `{"key": "`+blsKey+`"}`)
+	u := r.prepare()
+	r.Template("max-clients = 7")
+	u.checkDisk()
+	template, _, err := u.template()
+	inTemplate, inFile := slices.Contains(finalizerkey.Keys(template), blsKey), finalizerkey.Exists(r.Cfg.Manager.Home)
+	if err != nil || inTemplate || !inFile || u.View().Offers == "" {
+		t.Errorf("got in template = %v, in file = %v, offer %q, %v; want the key only in the file, and an offer",
+			inTemplate, inFile, u.View().Offers, err)
 	}
 }

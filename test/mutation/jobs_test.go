@@ -76,12 +76,6 @@ var _ = register(
 		world: "as above",
 	},
 	mutant{
-		name: "job: a held cluster takes the contract's word", guard: jobDoubted, file: jobActions + "/proof.go",
-		edits: []string{"if triggersAction(state, job.Spec.ID) {", "if false {"},
-		pkg:   jobActions, by: []string{"TestTheContractsWordDoesNotClearAFollower"},
-		world: "as above, before the upgrade is finalized",
-	},
-	mutant{
 		name: "job: the operator's word passes for blocks", guard: jobDoubted, file: "fsm/job_doubt.go",
 		edits: []string{"s.clearMark(&j, e, true)", "s.clearMark(&j, e, false)"},
 		pkg:   "fsm", by: []string{"TestOnlyBlocksSpareAFollowerItsProof"},

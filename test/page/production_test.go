@@ -93,21 +93,11 @@ func TestFinalizer(t *testing.T) {
 		{&wire.Finality{State: wire.FinalizerActive}, "a key that no member has, no vote seen yet"},
 		{&wire.Finality{State: wire.FinalizerUnknown}, "unknown"},
 		{&wire.Finality{State: wire.FinalizerNone}, "none of our keys is active"},
-		{nil, "unknown"}, // an older member
+		{nil, "unknown"},
 	} {
 		o := healthy(21, 100)
 		o.Finality = tc.finality
 		s.state.Store(o)
 		b.awaitText("finalizer", "Finalizer: "+tc.want)
 	}
-}
-
-// TestTimelineOfAnOlderMember: the page falls back to the incidents, and orders them by the times that it shows.
-func TestTimelineOfAnOlderMember(t *testing.T) {
-	s, b := newFakeServer(t, healthy(21, 100)), openBrowser(t)
-	s.set("timeline", http.StatusNotFound)
-	s.set("history", []wire.Event{{At: ago(0), Since: ago(time.Hour), Text: "first"}, {At: ago(time.Minute), Text: "second"}})
-	b.open(s.URL)
-	b.awaitScript("the order", `const got = [...document.querySelectorAll('.entry .text')].map(e => e.textContent).join()
-		return got === 'second,first' ? '' : 'got ' + got`)
 }

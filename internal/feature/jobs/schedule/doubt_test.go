@@ -54,7 +54,6 @@ func TestWhichDoubtsExpire(t *testing.T) {
 		"at_block": {when: fsm.JobSchedule{AtBlock: 170}, before: late(20_000), want: never},
 		"catch_up": {when: everyMinute, before: change(func(s *fsm.JobSpec) { s.CatchUp = true }), want: never},
 		"job run":  {when: everyMinute, before: func(b *bench) { b.apply("a", fsm.QueueJob{ID: "j"}) }, want: never},
-		"held":     {when: everyMinute, before: func(b *bench) { b.useVersion(9) }, want: never},
 		"disabled": {
 			when: everyMinute, asked: func(b *bench) { b.apply("a", fsm.SetJob{ID: "j", Disabled: true}) }, want: never,
 		},

@@ -99,7 +99,7 @@ func newWorld(t *testing.T, edit ...func(*fsm.JobSpec)) *world {
 	w.permit(permissionJSON("jobs", "active", w.key, claimLink))
 	w.sender = New(Config{Node: w, Cluster: w, Dir: t.TempDir()})
 	w.writeKeys(w.key)
-	w.state.Members["m1"] = fsm.Member{ID: "m1"}
+	w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: fsm.EntryVersion}
 	spec := fsm.JobSpec{
 		ID: "pay", Kind: fsm.JobAction, Timeout: 600_000, Backoff: 1000, Retries: 16, Action: testAction(),
 	}

@@ -29,7 +29,8 @@ func (w *world) fireBySchedule() {
 
 func TestAFiringThatFellDueInAnOutage(t *testing.T) {
 	fire := (*world).fireBySchedule
-	fireAndReload := func(w *world) { fire(w); time.Sleep(time.Second); w.restart(8) }
+	fireAndReload := func(w *world) { fire(w); time.Sleep(time.Second); w.restart(fsm.EntryVersion) }
+	// A home of entry version 8 has no record of outages. It is finalized before any attempt starts.
 	finalizeAndFire := func(w *world) { w.restart(fsm.EntryVersion); fire(w) }
 	fireAndFinalize := func(w *world) { fire(w); w.restart(fsm.EntryVersion) }
 	for kind, when := range map[string]fsm.JobSchedule{
@@ -43,10 +44,8 @@ func TestAFiringThatFellDueInAnOutage(t *testing.T) {
 		}{
 			"a reboot":                         {fsm.EntryVersion, false, fsm.EndFinal, fire},
 			"an image":                         {fsm.EntryVersion, true, fsm.EndInDoubt, fire},
-			"a reboot before finalizing":       {8, false, fsm.EndFinal, fire},
-			"an image before finalizing":       {8, true, fsm.EndInDoubt, fire},
-			"a reboot, then a reload":          {8, false, fsm.EndFinal, fireAndReload},
-			"an image, then a reload":          {8, true, fsm.EndInDoubt, fireAndReload},
+			"a reboot, then a reload":          {fsm.EntryVersion, false, fsm.EndFinal, fireAndReload},
+			"an image, then a reload":          {fsm.EntryVersion, true, fsm.EndInDoubt, fireAndReload},
 			"a reboot, finalized while due":    {8, false, fsm.EndFinal, finalizeAndFire},
 			"an image, finalized while due":    {8, true, fsm.EndInDoubt, finalizeAndFire},
 			"a reboot, finalized while firing": {8, false, fsm.EndFinal, fireAndFinalize},

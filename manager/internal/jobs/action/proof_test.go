@@ -11,7 +11,6 @@ import (
 
 // loseLog starts a firing, lets it pay or not, and recovers from a state that has not seen the outcome.
 func (w *world) loseLog(paid bool) {
-	w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: fsm.EntryVersion}
 	must(w.t, w.apply(fsm.AbandonAttempt{ID: "pay", Attempt: w.start("pay").Work.Attempt}))
 	stale := w.state
 	if paid {
@@ -66,29 +65,16 @@ func TestTheSpanIncludesTheLostPayment(t *testing.T) {
 }
 
 func TestTheContractsWordDoesNotClearAFollower(t *testing.T) {
-	for name, c := range map[string]struct {
-		version        uint32
-		paid, followed bool
-		want           fsm.Ending
-		marked         bool
-	}{
-		"blocks":                   {10, false, true, fsm.EndFinal, false},
-		"the contract":             {10, true, true, fsm.EndFinal, true},
-		"held: blocks":             {9, false, true, fsm.EndFinal, false},
-		"held: the contract":       {9, true, true, fsm.EndInDoubt, false},
-		"held: without a follower": {9, true, false, fsm.EndFinal, false},
-	} {
+	for name, paid := range map[string]bool{"blocks": false, "the contract": true} {
 		inWorld(t, name, func(t *testing.T, w *world) {
-			if share := w.job().Spec; c.followed {
-				share.ID, share.When = "share", fsm.JobSchedule{Follows: "pay"}
-				must(t, w.apply(fsm.PutJob{Spec: share, File: &fsm.JobFile{Digest: "1"}}))
-			}
-			w.loseLog(c.paid)
-			w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: c.version}
+			share := w.job().Spec
+			share.ID, share.When = "share", fsm.JobSchedule{Follows: "pay"}
+			must(t, w.apply(fsm.PutJob{Spec: share, File: &fsm.JobFile{Digest: "1"}}))
+			w.loseLog(paid)
 			w.refusals = map[string]string{"repeat": "already claimed today"}
-			w.want(c.want, "")
-			if got := w.state.Jobs["share"].MayHaveFired(); got != c.marked {
-				t.Errorf("the follower is marked: got %t, want %t", got, c.marked)
+			w.want(fsm.EndFinal, "")
+			if got := w.state.Jobs["share"].MayHaveFired(); got != paid {
+				t.Errorf("the follower is marked: got %t, want %t", got, paid)
 			}
 		})
 	}

@@ -56,18 +56,6 @@ func TestAddRefuses(t *testing.T) {
 	}
 }
 
-func TestOldMemberDelaysJobsAndWorkerTokens(t *testing.T) {
-	w := newWorld(t)
-	old := w.state.Members["b"]
-	old.EntryVersion = 5
-	w.apply(fsm.PutMember{Member: old})
-	c := w.client("admin", "w")
-	_, err := c.AddJob(t.Context(), wire.JobRequest{ID: "x", TOML: claimJob})
-	wantError(t, err, http.StatusConflict, fsm.ErrNotYet.Rule)
-	_, err = c.CreateToken(t.Context(), wire.TokenRequest{Name: "pool", Role: fsm.RoleWorker})
-	wantError(t, err, http.StatusConflict, fsm.ErrNotYet.Rule)
-}
-
 func TestActionJobFromAddToRemove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -524,26 +524,6 @@ func TestAFileFromTheFutureDoesNotWinBackAtARestart(t *testing.T) {
 	})
 }
 
-func TestFilesWaitForOlderMembers(t *testing.T) {
-	inGroup(t, func(g *group, a, _ *member) {
-		setVersion := func(v uint32) {
-			g.locked(func() {
-				next := *g.state
-				next.Members = map[string]fsm.Member{"a": next.Members["a"], "b": {ID: "b", EntryVersion: v}}
-				g.state = &next
-			})
-		}
-		setVersion(fsm.Needs(fsm.PutJobHost{}) - 1)
-		a.write("x.toml", every("1m"))
-		a.write("bad.toml", "")
-		g.expect()
-		g.expectLogged("until every member is upgraded", 1)
-		g.expectLogged("job file refused", 1)
-		setVersion(fsm.EntryVersion)
-		g.expect("a job.put", "a job.host", "b job.host")
-	})
-}
-
 func TestFilesWaitForALeaderAndAHead(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		g.locked(func() { g.down = errors.New("no leader") })
