@@ -77,7 +77,7 @@ func (j job) checkFailures() {
 	}
 }
 
-// checkOverrun reports an attempt that its member has failed to stop. An older release waits for it forever.
+// checkOverrun reports an attempt that its member has failed to stop.
 func (j job) checkOverrun() {
 	if j.Firing == nil || j.snapshot.Leaderless() {
 		return
