@@ -46,8 +46,8 @@ func (l *loss) checkService() {
 	}
 }
 
-// serves reports whether a member serves the cluster's chain. A member running an older release is assumed to be on
-// that chain.
+// serves reports whether a member serves the cluster's chain. A member that reports no chain is assumed to be on that
+// chain.
 func (l *loss) serves(id string) bool {
 	return l.Peers[id].Serves() && serving.OnChain(l.State.Cluster.ChainID, l.Peers[id].Report.Chain)
 }

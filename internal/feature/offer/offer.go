@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Offer is what a member provides to clients and peers. It is nil for an older release, which reports none.
+// Offer is what a member provides to clients and peers. It is nil until the member has reported it.
 type Offer struct {
 	Port     uint16   `json:"p,omitempty"` // of its public API; 0: it has none
 	Paths    []byte   `json:"x,omitempty"` // short hashes of public_api.paths
