@@ -35,7 +35,7 @@ var (
 		"How early the holder extends its lease, or the length of a fixed lease; absent if unknown. Each 0.5 s "+
 			"adds a slot to the cost of a failover. To see its reason, run roundtable lease.")
 	metricFixed = coreMetrics.Gauge("lease_fixed",
-		"1 if the lease always reaches lease.slots ahead: fixed_lease is on, or a member runs an older version.")
+		"1 if the lease always reaches lease.slots ahead: fixed_lease is on.")
 	metricExtensions = coreMetrics.Counter("lease_extensions_total",
 		"Lease extensions that this member committed; one or two per second while it is the holder.")
 	metricExtendFailures = coreMetrics.Counter("lease_extension_failures_total",

@@ -1700,7 +1700,7 @@ components:
         fixed: {type: boolean, description: The lease always reaches the limit}
         ms: {type: integer, format: int64, description: Absent if unknown}
         limit_ms: {type: integer, format: int64, description: "The setting `slots`, plus two if there is no spare voter"}
-        cause: {type: string, description: "What sets the reserve. `constant`: one slot, plus any amount by which `slots` exceeds 4; `commit` and `pause`, before entry version 9: slow raft commits or pauses of the holder's manager in the last day; `alone`: no other member could take over; `unsteady`, from an older holder: a member had a stall within the last 5 minutes; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
+        cause: {type: string, description: "What sets the reserve. `constant`: one slot, plus any amount by which `slots` exceeds 4; `alone`: no other member could take over; `switch`: `fixed_lease` is on; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
         stalls: {type: integer, description: "How often the holder was delayed by 0.7 s or more in the last day"}
     Yielded:
@@ -2927,7 +2927,7 @@ components:
         chain_id: {type: string, nullable: true, description: "Binds the cluster to another chain; at least one member's node must be on that chain"}
         producers: {type: array, items: {type: string}, nullable: true, description: The full list of your producers}
         slots: {type: integer, format: int64, minimum: 0, nullable: true, description: "1 to 14, and longer than the worst election"}
-        fixed_lease: {type: boolean, nullable: true, description: "`true` requires entry version 6 on every member; older versions of Roundtable cannot join afterward"}
+        fixed_lease: {type: boolean, nullable: true, description: "If `true`, the lease always reaches `slots` ahead"}
         overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}
         take_over: {type: boolean, nullable: true}
     ConfigSet:

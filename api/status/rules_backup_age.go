@@ -95,8 +95,8 @@ func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}
-	// Before raft entry version 10, deleting a backup also deletes the record of its verification, so any past run may
-	// have verified a deleted backup.
+	// A backup that was deleted before entry version 10 took the record of its verification with it. Without a record,
+	// any past run may have verified a deleted backup.
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 

@@ -10,7 +10,7 @@ type Alert struct {
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"`    // a command to run
 	Link     string `json:"link"`              // a section of the manual, relative to docs/
-	Summary  string `json:"summary,omitempty"` // the start of Text, without the details; omitted by older managers
+	Summary  string `json:"summary,omitempty"` // the start of Text, without the details
 	Cause    string `json:"cause,omitempty"`   // the code of another current alert, which explains this one
 	Command  string `json:"command,omitempty"` // the command that Text advises; read Text before running it
 }

@@ -19,7 +19,7 @@ type Overview struct {
 	Members     []Member    `json:"members"`
 	Operations  []Operation `json:"operations"` // running operations only
 
-	// Standing says what limits the responding member's knowledge. It is empty otherwise, and from older managers.
+	// Standing says what limits the responding member's knowledge. It is empty otherwise.
 	Standing string `json:"standing,omitempty"`
 
 	Handoffs []Plan `json:"planned_handoffs,omitempty"` // soonest first
@@ -31,11 +31,11 @@ type Overview struct {
 
 	Backups []BackupStanding `json:"backups"` // one per repository and kind
 
-	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
+	Signing *Signing `json:"signing,omitempty"`
 
 	Jobs *JobSummary `json:"jobs,omitempty"` // omitted if there are no jobs or job files
 
-	Finality *Finality `json:"finality,omitempty"` // omitted by older managers
+	Finality *Finality `json:"finality,omitempty"`
 
 	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
 }
@@ -88,7 +88,7 @@ type ClusterConfig struct {
 	Waiting     []string `json:"waiting"`   // members whose node needs a rollout
 	TakeOver    bool     `json:"take_over"` // after a rollout, the member restarted last takes over production
 
-	Rollout *Rollout `json:"rollout,omitempty"` // omitted by older managers
+	Rollout *Rollout `json:"rollout,omitempty"`
 
 	// TemplateLists has the lines in the answering member's template that an overlay with the same option would replace,
 	// such as those of actor-blacklist. It is nil if they are unknown.

@@ -142,7 +142,7 @@ type JobFiring struct {
 	Number      uint64          `json:"number"` // 0 for the removal of an item
 	Trigger     fsm.TriggerKind `json:"trigger"`
 	Subject     string          `json:"subject,omitempty"` // the event's subject, or the item's name (read: ***)
-	Due         string          `json:"due,omitempty"`     // when it was due or requested; omitted by an older member
+	Due         string          `json:"due,omitempty"`     // when it was due or requested
 	Started     string          `json:"started"`
 	From        uint32          `json:"from,omitempty"`
 	To          uint32          `json:"to,omitempty"`

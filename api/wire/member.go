@@ -57,7 +57,7 @@ type Member struct {
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // readers only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 
-	// Finalizer says whether its node votes for us: active, standby, none or unknown. Older managers omit it. "active"
+	// Finalizer says whether its node votes for us: active, standby, none or unknown. "active"
 	// describes the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt

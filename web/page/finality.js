@@ -9,7 +9,7 @@ export function lastVote(o) {
   return {text: at ? `last voted ${formatAgo(at)}` : 'no vote seen yet', tone: silent ? 'bad' : ''}
 }
 
-// finalizerSummary returns content for setContent, or '' if the chain has no finalizers. Older members omit this.
+// finalizerSummary returns content for setContent, or '' if the chain has no finalizers.
 export function finalizerSummary(o) {
   const f = o.finality
   if (f?.state === 'off') return ''

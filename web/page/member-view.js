@@ -40,7 +40,7 @@ export const alertRows = alerts => alerts.map(a => ({
 }))
 
 function productionFacts(o, m) {
-  const holds = m.id === holderOf(o), reserve = holds && o.lease.reserve // older members send none
+  const holds = m.id === holderOf(o), reserve = holds && o.lease.reserve
   const until = m.maintenance_until ? `until ${formatMoment(m.maintenance_until)}` : 'until it is switched off'
   return {
     Role: holds ? 'holder' : 'standby',

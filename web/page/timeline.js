@@ -13,11 +13,7 @@ function readTimeline(o) {
     o.lease.epoch, o.maintenance, o.operations.map(op => op.id), (o.alerts ?? []).map(a => [a.code, a.member]),
     o.members.map(m => [m.id, m.started, m.maintenance])
   ])
-  const feed = read('cluster/timeline', maxAge, version)
-  if (feed.error?.status !== 404) return feed
-  const {data, error} = read('cluster/history?incidents=true', maxAge, version) // an older member
-  const entries = data?.map(e => ({at: e.since || e.at, text: e.text, incident: true, members: [e.subject], actor: e.actor}))
-  return {data: entries?.sort((a, b) => b.at.localeCompare(a.at)), error}
+  return read('cluster/timeline', maxAge, version)
 }
 
 // entriesOf gives each entry a key that stays the same when its text changes or newer entries arrive.
