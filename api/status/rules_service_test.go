@@ -72,7 +72,7 @@ func TestAFullRelayIsAWarning(t *testing.T) {
 	}
 }
 
-func TestAnOlderRelayOfAnotherChainIsNamed(t *testing.T) {
+func TestARelayOfAnotherChainIsNamed(t *testing.T) {
 	f := relayFixture(t)
 	f.State.Cluster.ChainID = strings.Repeat("c1", 32)
 	f.report(func(r *health.Report) { r.Chain, r.Head.Slot = "ffff", slotNow+20 }, "c")

@@ -104,7 +104,7 @@ func TestProductionAlerts(t *testing.T) {
 			for reason, want := range map[string]string{
 				"no recent votes from others":                       "has paused itself: nodeos reports: no recent votes from",
 				"it is paused, and its chain shows no recent votes": unexplained,
-				"no finalizer but ours votes":                       unexplained, // an older member's guess
+				"no finalizer but ours votes":                       unexplained,
 			} {
 				f.report(func(r *health.Report) { r.Paused, r.Withheld = true, reason }, "a")
 				f.want("warning production_withheld: the node of the holder a " + want)

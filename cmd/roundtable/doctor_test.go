@@ -104,7 +104,10 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a full disk":             {failed, "disk space", "nodeos requires 100", func(p *patient) { p.free(50) }},
 		"a slow disk":             {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
 		"hosts that stall": {warning, "stalls", "dedicated CPU", func(p *patient) {
-			p.run(func(o *wire.Overview) { o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 5000} })
+			p.run(func(o *wire.Overview) {
+				o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 5000}
+				o.Members[0].Stalls = 5000
+			})
 		}},
 		"a standby that stalls": {warning, "stalls", "m9 has the most delays", func(p *patient) {
 			p.run(func(o *wire.Overview) {

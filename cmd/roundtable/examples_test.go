@@ -82,6 +82,9 @@ func troubledOverview() wire.Overview {
 	o := exampleOverview()
 	o.Alarms = []string{"member c is not alive: last heard 12 s ago", "standby b is not fit: its head is 9 slots behind",
 		"no fit standby: if the holder fails, production stops", "an\x1b[31m escape", "5", "6", "7", "8"}
+	for _, text := range o.Alarms {
+		o.Alerts = append(o.Alerts, wire.Alert{Code: "alarm", Severity: wire.Warning, Text: text})
+	}
 	o.Operations = []wire.Operation{exampleOperation()}
 	o.Members[1].Fit, o.Members[1].Reason, o.Members[1].Lag = false, "its head is 9 slots behind", 9
 	o.Members[1].Node = "backoff"

@@ -69,7 +69,7 @@ func TestWaitForARollout(t *testing.T) {
 	old := newFakeAPI(t)
 	old.on("PATCH /cluster/config", wire.ConfigSet{Index: 9})
 	if code, _, errs := set(old); code != exit.Failed || !strings.Contains(errs, "cannot tell whether") {
-		t.Errorf("an older manager: exit code %d\n%s", code, errs)
+		t.Errorf("an answer without the rollout: exit code %d\n%s", code, errs)
 	}
 	if testing.Short() {
 		return

@@ -106,7 +106,7 @@ func TestTakeoverNeedsMoreThanAYWhileTheOtherNodeIsSeen(t *testing.T) {
 		{silent, "n", "last voted   5 min ago", false},
 		{&wire.OtherNode{Blind: true}, "y", "cannot tell", false},
 		{&wire.OtherNode{Seen: true}, "y", "has signed alongside the cluster", false},
-		{nil, "y", "too old to tell", false},
+		{nil, "y", "last signed  unknown", false},
 		{nil, "stopped", "last voted   unknown", true},
 	} {
 		f := newFakeAPI(t)

@@ -19,8 +19,6 @@ import (
 func TestCheck(t *testing.T) {
 	noLeaks(t)
 	f := newFakeAPI(t)
-	old := exampleOverview()
-	old.Alarms = []string{"member c is not alive"}
 	noHolder := exampleOverview()
 	noHolder.Lease.SlotsLeft = -2
 	with := func(list ...wire.Alert) wire.Overview {
@@ -50,16 +48,15 @@ func TestCheck(t *testing.T) {
 	}{
 		"healthy": {exampleOverview(), 0,
 			"ROUNDTABLE OK - holder a; ours: 7 of 12 signed so far; next window in 2:03 (12:02:06 UTC); missed: 4 of 8,228 slots in the last 24 h"},
-		"info":            {with(info), 0, "ROUNDTABLE OK - maintenance is on"},
-		"warning":         {with(info, warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
-		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more); " + hint.Runbook},
-		"catching up":     {starting(), 3, "ROUNDTABLE UNKNOWN - catching up"},
-		"a known fault":   {starting(warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
-		"cut off":         {outside(wire.StandingChainOnly), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
-		"an election":     {electing, 0, "ROUNDTABLE OK - alone"},
-		"removed":         {outside(wire.StandingRemoved), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
-		"an older member": {old, 1, "ROUNDTABLE WARNING - member c is not alive"},
-		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
+		"info":          {with(info), 0, "ROUNDTABLE OK - maintenance is on"},
+		"warning":       {with(info, warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
+		"critical":      {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more); " + hint.Runbook},
+		"catching up":   {starting(), 3, "ROUNDTABLE UNKNOWN - catching up"},
+		"a known fault": {starting(warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
+		"cut off":       {outside(wire.StandingChainOnly), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
+		"an election":   {electing, 0, "ROUNDTABLE OK - alone"},
+		"removed":       {outside(wire.StandingRemoved), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
+		"no holder":     {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
 	} {
 		f.on("GET /cluster", tc.o)
 		code, out, errs := command("status", "--check", "--server", f.URL)

@@ -13,7 +13,7 @@ import (
 
 func TestSupportNamesWhatIsMissing(t *testing.T) {
 	f := newFakeAPI(t)
-	f.on("GET /cluster", wire.Overview{Member: "a", Members: []wire.Member{{ID: "a"}, {ID: "down"}, {ID: "old"}}})
+	f.on("GET /cluster", wire.Overview{Member: "a", Members: []wire.Member{{ID: "a"}, {ID: "down"}}})
 	f.on("GET /cluster/members/a/support", []wire.SupportFile{{Name: "../x", Text: "kept"}, {Name: "y", Problem: "unreadable"}})
 	f.on("GET /cluster/members/a/logs", wire.LogPage{Lines: []wire.LogLine{{Message: "one\x1b[2J\ntwo"}}, Next: 1, Newest: 2})
 	f.on("GET /cluster/members/a/logs?after=1", wire.LogPage{Lines: []wire.LogLine{{Message: "three"}}, Next: 2, Newest: 9})
@@ -26,7 +26,7 @@ func TestSupportNamesWhatIsMissing(t *testing.T) {
 	archive, err := io.ReadAll(unpacked)
 	must(t, err)
 	for _, want := range []string{
-		"missing: a: y: unreadable", "down: everything: a cannot reach down", "too old to serve the log of old",
+		"missing: a: y: unreadable", "down: everything: a cannot reach down",
 		"missing: the members of the raft group",
 	} {
 		if !strings.Contains(out, want) || !strings.Contains(string(archive), want) {
