@@ -113,7 +113,7 @@ paths:
       summary: Get a page of a member's log
       description: |
         You can ask any member, which forwards the request. The response is 503 `member.unreachable` if the named member
-        does not answer, and 501 if its version of Roundtable is too old.
+        does not answer.
       parameters:
         - {name: after, in: query, description: "The `next` of the previous page", schema: {type: integer, format: int64, minimum: 0}}
         - {name: last, in: query, description: Start this many lines before the end, schema: {type: integer, minimum: 0}}

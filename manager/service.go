@@ -63,7 +63,7 @@ func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI(
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
-	m.service.offer.Store(&offer.Offer{}) // nil would look like an older release, which may have clients
+	m.service.offer.Store(&offer.Offer{}) // nil would mean unknown, and so a member that may have clients
 	if m.hasClients() {
 		f.Stage = afterNode
 		f.CloseTime = time.Second

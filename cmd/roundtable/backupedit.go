@@ -99,7 +99,7 @@ letting it expire sooner needs the admin role.`,
 		case expires == "retention":
 			when = ""
 		case err != nil:
-			if when, err = apiDuration("--expires", expires); err != nil {
+			if err := checkDuration("--expires", expires); err != nil {
 				return err
 			}
 		}

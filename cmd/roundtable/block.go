@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -44,17 +43,17 @@ block does not exist yet. With --estimate, it prints the estimate as its result,
 	return cmd
 }
 
-// blockOrEstimate asks for an estimate only if the block does not exist yet, because earlier releases reject that
-// parameter.
+// blockOrEstimate is like Client.BlockAt, but accepts an estimate for a block that does not exist yet.
 func blockOrEstimate(cl *client.Client, at string) request[wire.BlockLookup] {
-	return func(ctx context.Context, opts ...client.Option) (wire.BlockLookup, error) {
-		found, err := cl.BlockAt(ctx, at, opts...)
-		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == wire.CodeBlockNotYet {
-			path := "/cluster/blocks?estimate=true&at=" + url.QueryEscape(at)
-			if resp, failed := cl.Do(ctx, http.MethodGet, path, nil, opts...); failed == nil && resp.Err() == nil {
-				err = resp.Decode(&found)
-			}
+	return func(ctx context.Context, opts ...client.Option) (found wire.BlockLookup, err error) {
+		resp, err := cl.Do(ctx, http.MethodGet, "/cluster/blocks?estimate=true&at="+url.QueryEscape(at), nil, opts...)
+		if err != nil {
+			return found, err
 		}
+		if err := resp.Err(); err != nil {
+			return found, err
+		}
+		err = resp.Decode(&found)
 		return found, err
 	}
 }

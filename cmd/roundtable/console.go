@@ -75,7 +75,7 @@ func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 		cmd.Args = func(cmd *cobra.Command, args []string) error { return explainMissingArg(cmd, args, check(cmd, args)) }
 	}
 	return interactive(cmd, func(cmd *cobra.Command, args []string, con *console) error {
-		if err := convertDurations(cmd); err != nil {
+		if err := checkDurationFlags(cmd); err != nil {
 			return err
 		}
 		if err := f(cmd, args, con); err != nil || con.out.Err == nil {

@@ -220,9 +220,9 @@ func showPages(filter *client.LogFilter, fetch fetchLogPage, show func(wire.LogP
 // nextServerDelay is how long a server has before the next is asked too.
 const nextServerDelay = 2 * time.Second
 
-// tryEachServer sends a request about a member to each known server until one succeeds, since a server may be too old
-// to forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
-// wait is how long a server may hold the request on purpose.
+// tryEachServer sends a request about a member to each known server until one succeeds, since a server may be cut off
+// from that member. If all fail, an error response is preferred to a connection error. wait is how long a server may
+// hold the request on purpose.
 func tryEachServer[T any](ctx context.Context, cl *client.Client, member string, wait time.Duration,
 	send func(context.Context, *client.Client) (T, error)) (result T, failure error) {
 	type answer struct {
@@ -244,12 +244,8 @@ func tryEachServer[T any](ctx context.Context, cl *client.Client, member string,
 			return a.value, nil
 		}
 		rank := 1
-		if e, answered := errors.AsType[*client.Error](err); answered && e.Code == wire.CodeUnknownPath {
-			rank, err = 2, exit.New(exit.Failed,
-				fmt.Sprintf("the manager at %s is too old to serve the log of %s", a.server.URL, member),
-				"upgrade Roundtable, or run on the member's host: journalctl -u roundtable")
-		} else if answered {
-			rank = 3
+		if _, answered := errors.AsType[*client.Error](err); answered {
+			rank = 2
 		}
 		if rank > best {
 			best = rank

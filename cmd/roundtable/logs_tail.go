@@ -11,8 +11,7 @@ import (
 
 // readTail returns the last filter.Last lines that are not about blocks, and the block lines among and after them.
 //
-// The API's `last` counts every line, and scripts that fetch a single page rely on that. So the counting happens here,
-// which also works with a manager of an earlier release.
+// The API's `last` counts every line, and scripts that fetch a single page rely on that. So the counting happens here.
 func readTail(filter client.LogFilter, fetch fetchLogPage) (wire.LogPage, error) {
 	tail, err := joinPages(filter, fetch)
 	if err != nil || !slices.ContainsFunc(tail.Lines, blockline.Is) {

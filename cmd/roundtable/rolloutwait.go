@@ -78,8 +78,8 @@ func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending stri
 }
 
 var errNoRolloutStatus = exit.New(exit.Failed,
-	"cannot tell whether the nodes run the configuration: this manager is too old to report it",
-	"upgrade Roundtable on it, or see: roundtable operations")
+	"cannot tell whether the nodes run the configuration: the manager did not report it",
+	"see: roundtable operations")
 
 const overlayRestored = "; the previous overlay was restored"
 

@@ -61,7 +61,7 @@ function verdictOf(o, age, error) {
     return {tone, headline, summary, detail: detailOf(worst, production.why), mark, title: answer, worst, rest}
   }
   if (worst) {
-    const what = worst.summary || worst.text // older members send no summary
+    const what = worst.summary
     const detail = detailOf(worst, what)
     return {tone, headline, summary: sentence(what), detail, mark, title: `${answer}: ${what}`, worst, rest}
   }

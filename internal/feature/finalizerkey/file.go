@@ -97,7 +97,7 @@ func Dropped(home, previous, next string) string {
 	return Line(previous, generated.Key)
 }
 
-// Rescue creates File with the line that Dropped returned. Earlier releases do not read File.
+// Rescue creates File with the line that Dropped returned.
 func Rescue(home, line string) error {
 	if err := durable.Create(filepath.Join(home, File), []byte(header+line)); err != nil {
 		return err

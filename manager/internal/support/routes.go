@@ -96,14 +96,7 @@ func (s server) forward(r *api.Request, wait time.Duration, into any) error {
 			Message: fmt.Sprintf("no such member: %.64q", id),
 		}
 	}
-	switch err := r.GetFromMember(member.API, memberTimeout+wait, into); {
-	case errors.Is(err, api.StatusError(http.StatusNotFound)):
-		return &wire.Error{
-			Status: http.StatusNotImplemented, Code: wire.CodeNotImplemented,
-			Message: fmt.Sprintf("%s runs Roundtable %s, which does not serve its log", id, member.Version),
-			Hint:    "upgrade it, or run this on its host: journalctl -u roundtable",
-		}
-	case err != nil:
+	if err := r.GetFromMember(member.API, memberTimeout+wait, into); err != nil {
 		return &wire.Error{
 			Status: http.StatusServiceUnavailable, Code: wire.CodeMemberUnreachable,
 			Message: fmt.Sprintf("%s cannot reach %s: %v", s.Self, id, err),

@@ -31,7 +31,7 @@ func printFinality(w *term.Printer, o wire.Overview) {
 	w.Para("", "finalizer ", line)
 }
 
-// finalizerState returns a member's cell in the FINALIZER column. Older managers do not report the state.
+// finalizerState returns a member's cell in the FINALIZER column.
 func finalizerState(m wire.Member) string { return cmp.Or(m.Finalizer, wire.FinalizerUnknown) }
 
 func finalizerLine(m wire.Member, now time.Time) string {

@@ -35,7 +35,7 @@ func Purpose(o wire.Operation) string {
 	return members
 }
 
-// Activity describes what an operation is doing and, if it is blocked, why. Older managers send only the step.
+// Activity describes what an operation is doing and, if it is blocked, why.
 func Activity(o wire.Operation) string {
 	text := cmp.Or(o.Message, o.Step)
 	if o.Outcome == fsm.Running && !strings.Contains(text, o.Reason) {

@@ -7,19 +7,15 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// OtherNode prints when a node outside the cluster last signed and voted. other is nil for older managers.
+// OtherNode prints when a node outside the cluster last signed and voted. other may be nil.
 func OtherNode(w *term.Printer, other *wire.OtherNode) {
-	signed := "unknown: this manager is too old to tell"
-	voted := "unknown"
-	if other != nil {
-		signed = "unknown: no block from it was seen in the last round"
-		voted = "unknown: no vote was seen from a key outside the cluster"
-		if at := other.SignedAt; at != "" {
-			signed = fmt.Sprintf("%s (block %d at %s)", Relative(at, w.Now()), other.Block, Clock(at))
-		}
-		if at := other.VotedAt; at != "" {
-			voted = fmt.Sprintf("%s (at %s)", Relative(at, w.Now()), Clock(at))
-		}
+	signed := "unknown: no block from it was seen in the last round"
+	voted := "unknown: no vote was seen from a key outside the cluster"
+	if other != nil && other.SignedAt != "" {
+		signed = fmt.Sprintf("%s (block %d at %s)", Relative(other.SignedAt, w.Now()), other.Block, Clock(other.SignedAt))
+	}
+	if other != nil && other.VotedAt != "" {
+		voted = fmt.Sprintf("%s (at %s)", Relative(other.VotedAt, w.Now()), Clock(other.VotedAt))
 	}
 	const label = 13
 	w.Line("the other node")

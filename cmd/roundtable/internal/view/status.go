@@ -170,7 +170,7 @@ var leaseRefusals = []string{gate.ReasonNoLease, gate.ReasonClosed, gate.ReasonO
 // printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.
 func printSigning(w *term.Printer, o wire.Overview) {
 	s := o.Signing
-	if s == nil { // an older manager
+	if s == nil {
 		return
 	}
 	missed := o.Round.Missed > 0 || (o.Round.Current != nil && o.Round.Current.Missed > 0)
