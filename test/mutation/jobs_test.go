@@ -71,7 +71,7 @@ var _ = register(
 	},
 	mutant{
 		name: "job: the contract's word passes for blocks", guard: jobDoubted, file: jobActions + "/proof.go",
-		edits: []string{`Unproven: doubtReason != ""`, "Unproven: false"},
+		edits: []string{"Unproven: result != actionAbsent", "Unproven: false"},
 		pkg:   jobActions, by: []string{"TestTheContractsWordDoesNotClearAFollower"},
 		world: "as above",
 	},
