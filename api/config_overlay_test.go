@@ -95,12 +95,12 @@ func TestAnOverlayLiftsNoBlacklistOfAnyMember(t *testing.T) {
 		memberC       http.Handler
 		overlay, want string
 	}{
-		"own entry":        {withLists([]string{}...), "actor-blacklist = frozenb", "frozena (in the nodeos.ini of a, b)"},
-		"another's entry":  {withLists("actor-blacklist = frozenc"), all, "frozenc (in the nodeos.ini of c)"},
-		"an older member":  {withLists(), all, "any actor-blacklist in the nodeos.ini of c"},
-		"a member is down": {nil, all, "any actor-blacklist in the nodeos.ini of c"},
-		"all entries":      {withLists("key-blacklist = EOS1"), all, ""},
-		"no list":          {nil, "max-clients = 9\np2p-peer-address = x:1", ""},
+		"own entry":                 {withLists([]string{}...), "actor-blacklist = frozenb", "frozena (in the nodeos.ini of a, b)"},
+		"another's entry":           {withLists("actor-blacklist = frozenc"), all, "frozenc (in the nodeos.ini of c)"},
+		"a member has not reported": {withLists(), all, "any actor-blacklist in the nodeos.ini of c"},
+		"a member is down":          {nil, all, "any actor-blacklist in the nodeos.ini of c"},
+		"all entries":               {withLists("key-blacklist = EOS1"), all, ""},
+		"no list":                   {nil, "max-clients = 9\np2p-peer-address = x:1", ""},
 	} {
 		others := memberAPIs{"b": withLists("actor-blacklist = frozena", "actor-blacklist = frozenb")}
 		if c.memberC != nil {

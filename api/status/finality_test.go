@@ -33,7 +33,7 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 		want    wire.Finality
 		members string // of a, b, c and w; c has no key
 	}{
-		"older programs report no policy": {func(*fixture) {}, unknown, "unknown unknown none none"},
+		"no member reports a policy": {func(*fixture) {}, unknown, "unknown unknown none none"},
 		"a standby votes": {
 			func(f *fixture) { f.report(sees("b", "b"), nodes...) }, onB, "standby active none none",
 		},

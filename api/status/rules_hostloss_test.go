@@ -36,7 +36,7 @@ func TestWhatIfAHostDied(t *testing.T) {
 		"one standby relays":        {func(f *fixture) { f.setOutsidePeers(nil, "b") }, ""},
 		"only the holder has peers": {func(f *fixture) { f.setOutsidePeers(nil, "b", "c") }, "chain warning"},
 		"all share one peer":        {func(f *fixture) { f.setOutsidePeers([]uint32{1}, nodes...) }, "chain info"},
-		"an older member":           {func(f *fixture) { f.reach("b").Links = nil }, "chain unknown"},
+		"no report of links":        {func(f *fixture) { f.reach("b").Links = nil }, "chain unknown"},
 		"a voter is down":           {func(f *fixture) { f.down(never, "w") }, "majority warning"},
 		"a voter reaches only a":    {func(f *fixture) { f.reach("w").Unreached = []string{"b", "c"} }, "majority warning"},
 		"no standby is fit":         {func(f *fixture) { f.unfit("is behind", "b", "c") }, "standby warning"},

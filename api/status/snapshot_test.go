@@ -92,8 +92,8 @@ func TestSigningKeys(t *testing.T) {
 		lastKey string
 		alerts  []string
 	}{
-		"all ready":       {ready, ready, ready, "{EOSnew... [pending] true map[a:ready b:ready c:ready]}", nil},
-		"an older member": {ready, ready, health.Signing{}, "{EOSnew... [pending] false map[*c:unknown]}", nil},
+		"all ready":         {ready, ready, ready, "{EOSnew... [pending] true map[a:ready b:ready c:ready]}", nil},
+		"no report of keys": {ready, ready, health.Signing{}, "{EOSnew... [pending] false map[*c:unknown]}", nil},
 		"a truncated list": {
 			ready, has(0, old), health.Signing{Keys: []health.SigningKey{old}, More: true},
 			"{EOSnew... [pending] false map[a:ready b:missing c:unknown]}", nil,

@@ -361,7 +361,7 @@ var ruleCases = []ruleCase{
 	{
 		name: "maintenance of the cluster", step: "1m", quiet: "10m", end: "2h20m",
 		fires: []string{"FailoverOff/warning", "MaintenanceForgotten/warning"},
-		turn:  func(s series) { s.each("roundtable_maintenance", "", "0x11 1"+forever) }, // older members have only this
+		turn:  func(s series) { s.each("roundtable_maintenance", "", "0x11 1"+forever) },
 	},
 	{
 		name: "failover is switched off", quiet: "55s", end: "1m", fires: []string{"FailoverOff/warning"},

@@ -56,7 +56,7 @@ func TestMissing(t *testing.T) {
 		"state history":            {member(t, 500, history), plain, "state history"},
 		"a later state history":    {member(t, 1, history), lateHistory, "the history from block 1 on"},
 		"account queries":          {member(t, 500, "enable-account-queries = true"), plain, "account queries"},
-		"an older program":         {plain, nil, ""},
+		"no offer is reported":     {plain, nil, ""},
 		"one that may lack traces": {member(t, 500, traces), nil, "the trace API"},
 	} {
 		if got := c.own.Missing(c.other); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
@@ -76,7 +76,7 @@ func TestHasBlocksOf(t *testing.T) {
 		"ours are unknown":       {member(t, 50, ""), member(t, 0, ""), false},
 		"it has all that we may": {member(t, 1, ""), member(t, 0, ""), true},
 		"traces may begin later": {member(t, 1, traces), member(t, 1, traces), false},
-		"its program is too old": {nil, member(t, 50, ""), false},
+		"it reports no offer":    {nil, member(t, 50, ""), false},
 	} {
 		if got := c.substitute.HasBlocksOf(c.own); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
