@@ -226,15 +226,14 @@ const nextServerDelay = 2 * time.Second
 func tryEachServer[T any](ctx context.Context, cl *client.Client, member string, wait time.Duration,
 	send func(context.Context, *client.Client) (T, error)) (result T, failure error) {
 	type answer struct {
-		server client.Server
-		value  T
-		err    error
+		value T
+		err   error
 	}
 	race := ask.Race[*client.Client, answer]{
 		Members: cl.Split(), Delay: wait + nextServerDelay,
 		Ask: func(ctx context.Context, c *client.Client) answer {
 			value, err := send(ctx, c)
-			return answer{c.Servers()[0], value, err}
+			return answer{value, err}
 		},
 	}
 	best := 0

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/health"
 )
 
 // severitiesByMinute returns a function for sentWithin. The last severity lasts.

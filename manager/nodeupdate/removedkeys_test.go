@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/fsm"
 	"roundtable/internal/feature/finalizerkey"
 )
 

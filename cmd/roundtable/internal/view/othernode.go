@@ -12,7 +12,8 @@ func OtherNode(w *term.Printer, other *wire.OtherNode) {
 	signed := "unknown: no block from it was seen in the last round"
 	voted := "unknown: no vote was seen from a key outside the cluster"
 	if other != nil && other.SignedAt != "" {
-		signed = fmt.Sprintf("%s (block %d at %s)", Relative(other.SignedAt, w.Now()), other.Block, Clock(other.SignedAt))
+		at := other.SignedAt
+		signed = fmt.Sprintf("%s (block %d at %s)", Relative(at, w.Now()), other.Block, Clock(at))
 	}
 	if other != nil && other.VotedAt != "" {
 		voted = fmt.Sprintf("%s (at %s)", Relative(other.VotedAt, w.Now()), Clock(other.VotedAt))
