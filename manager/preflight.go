@@ -45,6 +45,7 @@ var checks = []struct {
 	{(*preflight).checkStored, warnsAtStart},
 	{(*preflight).checkEffect, warnsAtStart},
 	{(*preflight).checkHome, triedAtStart},
+	{(*preflight).checkClusterVersion, triedAtStart},
 	{(*preflight).checkAdvertised, stopsStart},
 	{(*preflight).checkAddresses, triedAtStart},
 	{(*preflight).checkSigner, stopsStart},

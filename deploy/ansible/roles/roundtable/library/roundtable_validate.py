@@ -18,6 +18,9 @@ OPTIONAL_FILES = re.compile(
     r"backup\.(pre_hook|post_hook|volume_driver|repositories\..*_file)|notify\.(on_event|webhook_file|heartbeat_file)"
     r"|last_resort\.key_file")
 
+# The entry version that later programs need from a cluster: fsm.Floor.
+FLOOR = 12
+
 
 def unpack(module, folder):
     """Returns the package's version, and the root of its files."""
@@ -54,6 +57,18 @@ def config_problems(module, program, folder):
             for p in verdict["problems"]]
 
 
+def cluster_is_too_old(program, home):
+    """Reports whether the program would refuse to replace the running manager, as it does at a reload."""
+    versions = json_with("server", run(program, "version", "--home", home, "--output", "json"))
+    if versions is None or versions["client"]["entry_version"] <= FLOOR:
+        return False
+    running = versions["server"].get("entry_version", 0)
+    if running != FLOOR:
+        return running < FLOOR
+    cluster = json_with("in_use", run(program, "cluster-version", "--home", home, "--output", "json"))
+    return cluster is None or not (cluster["in_use"] >= FLOOR or cluster["ready"])
+
+
 def validate(module, folder):
     args = module.params
     version, root = unpack(module, folder)
@@ -70,6 +85,10 @@ def validate(module, folder):
             failures.append(text)
     if failures:
         module.fail_json(msg="\n".join(failures))
+    if cluster_is_too_old(root / "usr/bin/roundtable", args["home"]):
+        module.fail_json(msg=f"This cluster has a member that is too old for version {version}, or one that is not "
+                             "running. See which with `roundtable cluster-version`. If one is too old, stop the "
+                             "service on all hosts, and run the playbook again.")
     module.exit_json(changed=False, version=version)
 
 
