@@ -20,6 +20,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes, known 
 	}{
 		{producing, s.checkDoubleSigning},
 		{true, func(a *Alerts) { s.checkAlarms(a, headTimes.update(s)) }},
+		{true, s.checkFloor},
 		{producing, s.checkGates},
 		{producing, s.checkChain},
 		{producing, s.checkProduction},

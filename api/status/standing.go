@@ -39,6 +39,9 @@ func (s *Snapshot) Standing() string {
 // catchingUp reports whether this manager has just started, and still lacks the current state or the holder's report.
 // The state is current once it records this process. A member also catches up after a partition.
 func (s *Snapshot) catchingUp() bool {
+	if len(s.awaitedMembers()) > 0 { // the state cannot record this process before they have started
+		return false
+	}
 	if s.Rejoining && !s.Held() && !s.NoProducer() {
 		return true
 	}

@@ -113,7 +113,8 @@ var reasons = map[string]string{
 		"outside_disagrees log_stuck reader_behind chain_stands crash_loop work_hangs",
 	"its command changes no setting, file or data": "members_without_vote removed_member_runs feature_stopped plan_late " +
 		"backup_old verify_old",
-	"it needs hosts that are restored from images; the episodes follow its hint when it comes": "histories_differ",
+	"it needs homes of an older release; the tests of the floor in package cluster follow its advice": "upgrade_waits",
+	"it needs hosts that are restored from images; the episodes follow its hint when it comes":        "histories_differ",
 	"its cure is a transaction to the system contract, sent with another program": "finalizer_silent not_registered " +
 		"finalizer_key_exposed",
 	"it takes five minutes to hours to arise":                  "snapshot_old reader_uploads_late job_stuck job_behind",
