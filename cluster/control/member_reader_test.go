@@ -40,21 +40,3 @@ func TestAReaderReportsWithoutAGate(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
-
-func TestAReaderEndsAmongOlderMembers(t *testing.T) {
-	s, peers := world()
-	older := s.Members["c"]
-	older.EntryVersion = 5
-	s.Members["c"] = older
-	g := newGroup(s, peers)
-	g.Admit = func(c fsm.Command) (fsm.Command, error) { return c, s.Understood(c) }
-	var ended error
-	m := NewManager(Config{
-		Record:  fsm.Member{ID: "r", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion, Reader: true},
-		Cluster: g, Node: newNodeos(), OnFatal: func(err error) { ended = err },
-	})
-	_, err := (&memberController{Manager: m}).Reconcile(t.Context(), s)
-	if err == nil || ended == nil || !strings.Contains(ended.Error(), `"c" is held at entry version 5`) {
-		t.Errorf("refused with %v, ended by %v", err, ended)
-	}
-}

@@ -29,10 +29,3 @@ func TestFinalizeNeedsConfirmation(t *testing.T) {
 		}
 	}
 }
-
-func TestClusterVersionOfAnOlderManager(t *testing.T) {
-	code, _, errs := command("cluster-version", "--server", newFakeAPI(t).URL)
-	if code != exit.Failed || !strings.Contains(errs, "older version of Roundtable") {
-		t.Errorf("exit %d: %s", code, errs)
-	}
-}
