@@ -129,7 +129,6 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		o.confirmedOff = lost
 		o.clockChecked = true
 	}
-	before := r.Found().State
 	saved, err := r.Go(lost)
 	if saved != "" {
 		con.out.Line("The original raft folder is saved as: %s", saved)
@@ -139,7 +138,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 			"To abort it, replace the raft folder with the saved copy", err)
 	}
 	printRecoverySteps(con, self, conf.GossipAddr(), r, lost)
-	printUncertainJobs(con, before, r.Found().State)
+	printUncertainJobs(con, r.Found().State)
 	return nil
 }
 
@@ -155,30 +154,21 @@ func wereRemoved(s *fsm.State, ids []string) bool {
 }
 
 // printUncertainJobs lists the jobs whose actions the lost members may have sent.
-func printUncertainJobs(con *console, before, after *fsm.State) {
-	var waiting, disabled []string
-	for _, id := range slices.Sorted(maps.Keys(after.Jobs)) {
-		switch j := after.Jobs[id]; {
-		case j.Spec.Kind != fsm.JobAction:
-		case j.Disabled && !before.Jobs[id].Disabled:
-			disabled = append(disabled, id)
-		case mayHaveRun(after, j):
+func printUncertainJobs(con *console, s *fsm.State) {
+	var waiting []string
+	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
+		if j := s.Jobs[id]; j.Spec.Kind == fsm.JobAction && mayHaveRun(s, j) {
 			waiting = append(waiting, id)
 		}
 	}
+	if len(waiting) == 0 {
+		return
+	}
 	const warning = "The lost members may have sent the actions of these jobs: "
-	step := 3
-	if len(waiting) > 0 {
-		con.out.Line("  %d. %s", step, term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
-		step++
-		con.out.Line("     None is sent again unless the chain or you confirm it is not a repeat. For each one that")
-		con.out.Line("     `roundtable status` names, search the chain over the range that `roundtable job show NAME` gives,")
-		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
-	}
-	if len(disabled) > 0 {
-		con.out.Line("  %d. %s", step, term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
-		con.out.Line("     They are now disabled. Check the chain before you run `roundtable job enable NAME`.")
-	}
+	con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
+	con.out.Line("     None is sent again unless the chain or you confirm it is not a repeat. For each one that")
+	con.out.Line("     `roundtable status` names, search the chain over the range that `roundtable job show NAME` gives,")
+	con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
 }
 
 // mayHaveRun reports whether the lost members may have run j, or the job that triggers j.
