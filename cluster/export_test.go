@@ -23,3 +23,6 @@ func NewIssuer(t testing.TB) func(id string) Credentials {
 	authority := newCA(t)
 	return func(id string) Credentials { return authority.credentials(t, id) }
 }
+
+// AppendEncoded appends an entry without any check, as an older program would have.
+func (c *Cluster) AppendEncoded(entry []byte) error { return c.raft.Apply(entry, 0).Error() }

@@ -22,14 +22,14 @@ func TestVirtualOlderProgram(t *testing.T) {
 		note := func(by string) error {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			_, err := w.members[by].Propose(ctx, fsm.NoteIncident{Name: fsm.MemberLost, Subject: by, Since: 1}, "")
+			_, err := w.members[by].Propose(ctx, fsm.Yield{From: 1, BeforeEpoch: 1}, "")
 			return err
 		}
 		old := w.other(w.leader())
 		for _, id := range w.ids {
 			version := uint32(fsm.EntryVersion)
 			if id == old {
-				version = fsm.MinEntryVersion
+				version = fsm.Floor
 			}
 			if err := record(id, version); err != nil {
 				return err
@@ -39,13 +39,17 @@ func TestVirtualOlderProgram(t *testing.T) {
 			if err := note(id); !errors.Is(err, fsm.ErrNotYet) {
 				return fmt.Errorf("%s proposed what %s cannot read: %w", id, old, err)
 			}
-			if s, _ := w.members[id].View(); s.Level > fsm.MinEntryVersion {
+			if s, _ := w.members[id].View(); s.Level > fsm.Floor {
 				return fmt.Errorf("the log of %s has entries of version %d", id, s.Level)
 			}
 		}
-		if err := record(old, 5); err != nil { // enough for this entry, though not the newest version
+		if err := record(old, fsm.EntryVersion); err != nil {
 			return err
 		}
-		return note(w.leader())
+		err := note(w.leader())
+		if s, _ := w.members[w.leader()].View(); s.Level != fsm.EntryVersion {
+			return errors.Join(errors.New("the entry was not appended"), err)
+		}
+		return nil
 	})
 }

@@ -113,7 +113,7 @@ func TestARecordIsProposedOnWhatIsCommitted(t *testing.T) {
 	s.Members["a"] = a
 	g := newGroup(fsm.New(), peers)
 	g.CatchUp = func() { g.Set(func(now *fsm.State) { *now = *s }) }
-	m := NewManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: 2}, Cluster: g, Last: &Settings{}, Now: func() time.Time { return testNow }})
+	m := NewManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, Cluster: g, Last: &Settings{}, Now: func() time.Time { return testNow }})
 	if _, err := (&memberController{Manager: m}).Reconcile(t.Context(), fsm.New()); err != nil {
 		t.Fatal(err)
 	}
@@ -129,9 +129,9 @@ func TestPermanentlyRefusedMemberExits(t *testing.T) {
 		record fsm.Member
 		hint   string // "": it continues
 	}{
-		{"as it should be", fsm.Member{EntryVersion: 2}, ""},
+		{"as it should be", fsm.Member{EntryVersion: fsm.EntryVersion}, ""},
 		{"too old", fsm.Member{EntryVersion: 1}, "upgrade Roundtable"},
-		{"another's finalizer key", fsm.Member{EntryVersion: 2, Finalizers: []string{"PUB_BLS_b"}}, "its own finalizer key"},
+		{"another's finalizer key", fsm.Member{EntryVersion: fsm.EntryVersion, Finalizers: []string{"PUB_BLS_b"}}, "its own finalizer key"},
 	} {
 		s, peers := world()
 		s.Level = 2
@@ -158,7 +158,7 @@ func TestNothingIsProposedAgain(t *testing.T) {
 	g := newGroup(s, peers)
 	node := newNodeos()
 	node.view.Finalizers, node.view.Version = []string{}, "v1"
-	m := NewManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: 2}, First: first, Cluster: g, Node: node, Now: func() time.Time { return testNow }})
+	m := NewManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, First: first, Cluster: g, Node: node, Now: func() time.Time { return testNow }})
 	for range 3 {
 		for _, c := range []Controller{&memberController{Manager: m}, &configController{Manager: m}} {
 			now, _ := g.View()
