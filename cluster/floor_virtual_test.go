@@ -137,6 +137,7 @@ func (o *oldCluster) removableMember() string {
 func TestAMemberExitsBesideAnOlderOne(t *testing.T) {
 	for _, older := range []health.Peer{
 		{Alive: true, Report: health.Report{EntryVersion: fsm.Floor - 1}},
+		{Listed: true, OldGossip: true},
 	} {
 		edit := func(o *oldCluster) { o.peers[o.removableMember()] = older }
 		onFrozenLog(t, 8, edit, func(t *testing.T, o *oldCluster) {

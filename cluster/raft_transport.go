@@ -47,6 +47,8 @@ type transport struct {
 	// filling reports whether this member started without a log and is still catching up, so it must not vote yet
 	// (membership_lost_log.go).
 	filling func() bool
+	// leavesElection reports whether this member must not campaign now (election_older.go). It may be nil.
+	leavesElection func() bool
 	// rejectedBy is a follower that refused a heartbeat because it believes that this member was removed or was never a
 	// voter (election_step_aside.go); nil if there is none.
 	rejectedBy atomic.Pointer[raft.ServerID]

@@ -321,7 +321,8 @@ func TestAdmitAnOldProgram(t *testing.T) {
 	m := NewManager(Config{})
 	for version := range uint32(fsm.EntryVersion + 2) {
 		_, err := m.Admit(fsm.PutMember{Member: fsm.Member{ID: "b", EntryVersion: version}})
-		if version >= 4 && err != nil || version < 4 && (!errors.Is(err, fsm.ErrTooOld) || !strings.Contains(err.Error(), "members need 4")) {
+		refused := errors.Is(err, fsm.ErrTooOld) && strings.Contains(err.Error(), "members need 12")
+		if version >= 12 && err != nil || version < 12 && !refused {
 			t.Errorf("a member that understands version %d: %v", version, err)
 		}
 	}
