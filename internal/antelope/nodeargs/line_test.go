@@ -142,9 +142,10 @@ func TestQuotePath(t *testing.T) {
 
 func TestSettingsHaveFullNames(t *testing.T) {
 	for line, want := range map[string]string{
-		"--config-dir /etc/nodeos -d /data":         "config-dir=/etc/nodeos data-dir=/data",
-		"-d/data --config=my.ini -e -x":             "data-dir=/data config=my.ini enable-stale-production= pause-on-startup=",
-		"-ep alpha beta --plugin=a b --plugin c":    "enable-stale-production= producer-name=alpha producer-name=beta plugin=a plugin=b plugin=c",
+		"--config-dir /etc/nodeos -d /data": "config-dir=/etc/nodeos data-dir=/data",
+		"-d/data --config=my.ini -e -x":     "data-dir=/data config=my.ini enable-stale-production= pause-on-startup=",
+		"-ep alpha beta --plugin=a b --plugin c": "enable-stale-production= producer-name=alpha producer-name=beta " +
+			"plugin=a plugin=b plugin=c",
 		"--data-d x --config-d y":                   "data-dir=x config-dir=y",
 		"--snapshot s.bin --http-server-address :1": "snapshot=s.bin http-server-address=:1",
 	} {
