@@ -116,24 +116,3 @@ func TestDetailsDoNotDependOnTheText(t *testing.T) {
 		t.Errorf("%+v has the summary %q", o, o.Summary())
 	}
 }
-
-func TestDetailsWaitForEveryMember(t *testing.T) {
-	older := member("c", 1)
-	older.EntryVersion = detailsVersion - 1
-	current, mixed := leased(t), must(t, leased(t), PutMember{older})
-	grant, details := failoverTo(current, "b"), Details{Reason: "x"}
-	for _, c := range []Command{
-		grant, Reclaim{Grant: &grant}, RaiseAlarm{Details: details}, NoteIncident{Details: details},
-		ReportOperation{Cause: CauseHoldsLease}, ReportOperation{Summary: "x"},
-	} {
-		if got := Needs(current.Compatible(c)); got != detailsVersion {
-			t.Errorf("%+v takes version %d where all members understand %d", c, got, detailsVersion)
-		}
-		if err := mixed.Understood(mixed.Compatible(c)); err != nil {
-			t.Errorf("%+v: got %v, want its compatible form to be understood by a mixed cluster", c, err)
-		}
-		if Needs(New().Compatible(c)) == detailsVersion {
-			t.Errorf("%+v takes version %d before any member is known", c, detailsVersion)
-		}
-	}
-}

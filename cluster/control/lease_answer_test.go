@@ -20,13 +20,7 @@ func (g answering) AnsweredLease() (fsm.Lease, <-chan struct{}) { return *g.leas
 
 // newAnswered returns a holder whose answer a test can change. At first it is the applied lease.
 func newAnswered(t *testing.T, change func(*fsm.State)) (extending, *fsm.Lease) {
-	e := newExtending(t, func(s *fsm.State) {
-		for id, m := range s.Members {
-			m.EntryVersion = fsm.EntryVersion
-			s.Members[id] = m
-		}
-		change(s)
-	})
+	e := newExtending(t, change)
 	answer := e.group.State.Lease
 	e.SetCluster(answering{e.group, &answer})
 	return e, &answer

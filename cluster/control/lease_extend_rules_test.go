@@ -26,10 +26,6 @@ func TestWhoseLeaseAnAnswerExtends(t *testing.T) {
 		"the holder's":    {withAnswers(106), 106},
 		"not a standby's": {all(func(c *scene) { c.s.Lease.Holder = "b" }, withAnswers(106)), 104},
 	}.check(t, unchanged, func(c *scene) chain.Slot { return c.withAnswer(c.s).Lease.Last })
-	rows[bool]{
-		"all members read answers": {unchanged, true},
-		"one cannot":               {atVersion8, false},
-	}.check(t, withAnswers(104), func(c *scene) bool { return c.usesAnswers(c.s) })
 }
 
 func TestTheLogsLagBeginsAgainWithEachEpoch(t *testing.T) {
@@ -42,7 +38,6 @@ func TestTheLogsLagBeginsAgainWithEachEpoch(t *testing.T) {
 func TestHowFarALeaseReachesAtAWindowsEnd(t *testing.T) {
 	rows[chain.Slot]{
 		"the last two slots wait for a signature": {atSlot(116), 117},
-		"but not with a learned reserve":          {all(atSlot(116), atVersion8), 124},
 		"between our windows":                     {atSlot(122), 130},
 	}.check(t, amongOthers, func(c *scene) chain.Slot { return planExtend(c.s, GateView{}, c.now(), slotTime) })
 }
@@ -51,11 +46,11 @@ var logIsStuck = reports("a", func(r *health.Report) { r.LogProblem = "full" })
 
 func TestWhenAHolderExtends(t *testing.T) {
 	rows[bool]{
-		"it is well":                {unchanged, true},
-		"its log is stuck":          {logIsStuck, false},
-		"but it has answers":        {all(logIsStuck, withAnswers(104)), true},
-		"its node is not healthy":   {func(c *scene) { c.node.view.Healthy = false }, false},
-		"its clock has just jumped": {func(c *scene) { c.jumped = func() bool { return true } }, false},
+		"it is well":                           {unchanged, true},
+		"its log is stuck, but it has answers": {logIsStuck, true},
+		"a fixed lease has none":               {all(logIsStuck, fixedLease), false},
+		"its node is not healthy":              {func(c *scene) { c.node.view.Healthy = false }, false},
+		"its clock has just jumped":            {func(c *scene) { c.jumped = func() bool { return true } }, false},
 	}.check(t, atSlot(104), func(c *scene) bool {
 		c.reconcile(t, &extendController{Manager: c.Manager})
 		return len(c.group.Log) > 0
@@ -66,7 +61,7 @@ func TestHowFarARepeatedExtensionReaches(t *testing.T) {
 	rows[chain.Slot]{
 		"a moment later":      {atSlot(106), 105},
 		"with a fixed lease":  {all(atSlot(106), fixedLease), 110},
-		"after a long outage": {atSlot(130), 131},
+		"after a long outage": {atSlot(130), 132},
 	}.check(t, unchanged, func(c *scene) chain.Slot {
 		controller := &extendController{Manager: c.Manager, from: c.s.Lease, asked: 105}
 		c.group.Before = func(fsm.Command) error { return errLost }
@@ -105,6 +100,7 @@ func TestADelayLastsWhileTheHolderLearnsNothing(t *testing.T) {
 		"its node fails in an attempt":   {true, func(c *scene) { c.node.view.Healthy = false }, false},
 	} {
 		s := newScene(t)
+		fixedLease(s) // otherwise the holder learns from the leader's answers
 		c.change(s)
 		s.reserve.Store(&health.Reserve{})
 		s.reconcile(t, &extendController{Manager: s.Manager, retrying: c.retries, from: s.s.Lease})
@@ -150,7 +146,7 @@ func TestHowLongAnAttemptToExtendMayTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rows[time.Duration]{
 			"under one leader":    {unchanged, leaderTimeout},
-			"with a long reserve": {func(c *scene) { c.reserve.Store(&health.Reserve{Ms: 1000}) }, slotTime},
+			"with a long reserve": {func(c *scene) { c.reserve.Store(&health.Reserve{Ms: 1000}) }, leaderTimeout},
 		}.check(t, func(c *scene) { c.SetCluster(hanging{c.group}) }, func(c *scene) time.Duration {
 			began := time.Now()
 			if err := (&extendController{Manager: c.Manager}).extend(t.Context(), c.s, 106); err == nil {
@@ -174,23 +170,6 @@ func TestLateExtensionsAreCountedAndLoggedOnce(t *testing.T) {
 		if controller.count(c.s.Lease, errLost, timeOf(102), timeOf(step.slot)); c.logged("reconcile failed") != step.lines {
 			t.Errorf("slot %d: got this log, want %d lines:\n%s", step.slot, step.lines, &c.lines)
 		}
-	}
-}
-
-func TestADelayIsRankedOnce(t *testing.T) {
-	var sum delaySummary
-	sum.rank(delay{began: timeOf(100), length: 2 * time.Second})
-	if sum.rank(delay{began: timeOf(100), length: time.Second}); sum.longest.length != 2*time.Second || sum.second.length != 0 {
-		t.Errorf("got %+v, want one delay of 2 s", sum)
-	}
-
-	var days delays
-	s, _ := world()
-	tomorrow := timeOf(100).Add(24 * time.Hour)
-	days.add(s, timeOf(100), timeOf(104), health.ReservePause)
-	days.add(s, tomorrow, tomorrow.Add(time.Second), health.ReservePause)
-	if got := days.lastDay(tomorrow.Add(time.Second)); got.longest.length != time.Second || got.stalls != 1 {
-		t.Errorf("got %+v, want only today's stall of 1 s", got)
 	}
 }
 
@@ -280,23 +259,22 @@ func TestWhichDelaysAreRecorded(t *testing.T) {
 	pending := func(since chain.Slot, from fsm.Lease) {
 		controller.retrying, controller.due, controller.from, controller.asked = true, timeOf(since), from, 106
 	}
-	rows[string]{
+	rows[int]{
 		"a slow commit after the clock was set back": {func(c *scene) {
 			controller.due = timeOf(500)
 			c.group.Before = func(fsm.Command) error { c.offset += time.Second; return nil }
-		}, "1s commit"},
+		}, 1},
 		"an attempt that has arrived after all": {func(c *scene) {
 			pending(100, fsm.Lease{})
 			c.s.Lease.Last = 119
-		}, "2s commit"},
-		"a second attempt": {func(c *scene) { pending(100, c.s.Lease) }, "2s commit"},
+		}, 1},
+		"a second attempt": {func(c *scene) { pending(100, c.s.Lease) }, 1},
 	}.check(t, func(c *scene) {
 		atSlot(104)(c)
 		controller = &extendController{Manager: c.Manager, leader: "a"}
-	}, func(c *scene) string {
+	}, func(c *scene) int {
 		c.reconcile(t, controller)
-		longest := controller.delays.lastDay(c.now()).longest
-		return fmt.Sprint(longest.length, " ", longest.cause)
+		return len(controller.stallLog)
 	})
 }
 

@@ -34,7 +34,7 @@ func TestPlanExtend(t *testing.T) {
 		{"but not into the next window, for which nodeos waits", alone, 100, 0, 0, GateView{Given: 107}, 107},
 		{"a wanted slot beyond belief is bounded", alone, 100, 0, 0, GateView{Wanted: 1000}, 116},
 		{"within our window", shared, 104, 0, 0, GateView{}, 105},
-		{"its last two slots together, and those of others", shared, 105, 0, 0, GateView{}, 113},
+		{"its last two slots together, and those of others", shared, 105, 0, 0, GateView{Given: 105}, 113},
 		{"between our windows", shared, 110, 0, 0, GateView{}, 118},
 		{"up to our next one", shared, 130, 0, 0, GateView{}, 131},
 		{"and into it slot by slot", shared, 131, 0, 0, GateView{}, 132},
@@ -68,28 +68,25 @@ func TestPlanFixedExtend(t *testing.T) {
 	}
 }
 
-func TestPlanReserve(t *testing.T) {
+func TestWhichDelaysAreStalls(t *testing.T) {
 	s, _ := world()
-	var d delays
+	var stalls stallLog
 	for _, c := range []struct {
-		name            string
-		at, delay, want time.Duration
-		stalls          int
+		name      string
+		at, delay time.Duration
+		want      int
 	}{
-		{"a commit", 0, 80 * ms, 0, 0},
-		{"one stall", time.Second, 1200 * ms, 80 * ms, 1},
-		{"the same stall, measured again", time.Second, 1500 * ms, 80 * ms, 1},
-		{"an outage", time.Minute, 5 * time.Second, 80 * ms, 1},
-		{"a second stall, hours later", 20 * time.Hour, 900 * ms, 900 * ms, 2},
-		{"the first is forgotten", 25 * time.Hour, 70 * ms, 70 * ms, 1},
-		{"a long stall", 26 * time.Hour, 3 * time.Second, 900 * ms, 2},
-		{"the limit", 27 * time.Hour, 3 * time.Second, 2 * time.Second, 3},
+		{"a commit", 0, 80 * ms, 0},
+		{"one stall", time.Second, 1200 * ms, 1},
+		{"the same stall, measured again", time.Second, 1500 * ms, 1},
+		{"an outage", time.Minute, 5 * time.Second, 1},
+		{"a second stall, hours later", 20 * time.Hour, 900 * ms, 2},
+		{"the first is forgotten", 25 * time.Hour, 70 * ms, 1},
+		{"a long stall", 26 * time.Hour, 3 * time.Second, 2},
 	} {
-		now := testNow.Add(c.at + c.delay)
-		d.add(s, testNow.Add(c.at), now, health.ReserveCommit)
-		day := d.lastDay(now)
-		if got, _ := planReserve(s, day, true, false); got != c.want || day.stalls != c.stalls {
-			t.Errorf("%s: got a reserve of %v and %d stalls, want %v and %d", c.name, got, day.stalls, c.want, c.stalls)
+		stalls.observe(s, testNow.Add(c.at), testNow.Add(c.at+c.delay))
+		if len(stalls) != c.want {
+			t.Errorf("%s: got %d stalls, want %d", c.name, len(stalls), c.want)
 		}
 	}
 }
@@ -117,7 +114,6 @@ func (e extending) at(t *testing.T, slot chain.Slot, into time.Duration) chain.S
 }
 
 func TestWhichLeaseIsUsed(t *testing.T) {
-	older := func(s *fsm.State) { m := s.Members["c"]; m.EntryVersion = 5; s.Members["c"] = m }
 	for _, c := range []struct {
 		name   string
 		change func(*fsm.State)
@@ -125,9 +121,8 @@ func TestWhichLeaseIsUsed(t *testing.T) {
 		cause  health.ReserveCause
 		grants uint64
 	}{
-		{"slot by slot", func(*fsm.State) {}, 105, health.ReserveCommit, 2},
+		{"slot by slot", func(*fsm.State) {}, 106, health.ReserveConstant, 2},
 		{"the switch", func(s *fsm.State) { s.Cluster.FixedLease = true }, 108, "", 4},
-		{"an older member", older, 108, "", 4},
 		{"maintenance", func(s *fsm.State) { s.Cluster.Maintenance = true }, 109, health.ReserveAlone, 2},
 	} {
 		e := newExtending(t, c.change)
@@ -171,22 +166,19 @@ type changingLeader struct {
 
 func (g changingLeader) Leader() (id, addr string) { return *g.leader, "" }
 
-func TestSlowCommitsWidenTheReserveAndElectionsDoNot(t *testing.T) {
-	for elections, want := range map[bool]int64{false: 300, true: 0} {
+func TestASlowCommitIsAStallAndAnElectionIsNot(t *testing.T) {
+	for elections, want := range map[bool]int{false: 1, true: 0} {
 		e, leader := newExtending(t, func(*fsm.State) {}), "b"
 		e.SetCluster(changingLeader{e.group, &leader})
 		e.group.Before = func(fsm.Command) error {
-			if e.offset += 300 * ms; elections {
+			if e.offset += 800 * ms; elections {
 				leader = map[string]string{"b": "c", "c": "b"}[leader]
 			}
 			return nil
 		}
-		for slot := chain.Slot(104); slot <= 105; slot++ {
-			e.at(t, slot, 0)
-			e.at(t, slot, 300*ms)
-		}
-		if got := e.report(e.group.State).Reserve; got.Ms != want || got.Cause != health.ReserveCommit {
-			t.Errorf("with elections %v: got %+v, want %d ms for commits", elections, got, want)
+		e.at(t, 104, 0)
+		if got := len(e.c.stallLog); got != want {
+			t.Errorf("with elections %v: got %d stalls, want %d", elections, got, want)
 		}
 	}
 }
@@ -195,13 +187,9 @@ func TestAStandbyMeasuresItsPauses(t *testing.T) {
 	e := newExtending(t, func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB })
 	e.at(t, 100, 0)
 	e.at(t, 102, 100*ms)
-	e.at(t, 104, 100*ms) // it was due at the start of 103
-	e.group.Set(func(s *fsm.State) {
-		s.Lease = fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 105, Last: 105}
-	})
-	e.at(t, 104, 100*ms)
-	if r := e.report(e.group.State).Reserve; r != (health.Reserve{Ms: 600, Cause: health.ReservePause}) {
-		t.Errorf("got reserve %+v, want 600 ms caused by a pause", r)
+	e.at(t, 104, 300*ms) // it was due at the start of 103
+	if got := e.report(e.group.State).Stalls; got != 1 {
+		t.Errorf("got %d stalls after pauses of 600 and 800 ms, want 1", got)
 	}
 }
 
@@ -212,7 +200,7 @@ func TestAnUnansweredExtensionIsRepeatedAsItWas(t *testing.T) {
 	var asked chain.Slot
 	e.group.Before = func(c fsm.Command) error { asked = c.(fsm.Extend).Last; return errLost }
 	for slot := chain.Slot(104); slot < 107; slot++ {
-		if e.at(t, slot, 0); asked != 105 {
+		if e.at(t, slot, 0); asked != 106 {
 			t.Fatalf("in slot %d it asks for %d", slot, asked)
 		}
 	}

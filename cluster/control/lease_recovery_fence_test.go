@@ -12,19 +12,18 @@ import (
 func TestOldGroupIsFenced(t *testing.T) {
 	const last, late = 104, 104 + resumeSlots + 1 // the end of the lease, and the first slot that is too late
 	for _, c := range []struct {
-		name           string
-		now            chain.Slot
-		started        map[string]chain.Slot // a and b were restarted, c is silent, unless this says otherwise
-		cReports       string                // incarnation
-		noLease        bool
-		older, witness bool // c
-		takeOver       bool
-		wantGrant      bool
+		name      string
+		now       chain.Slot
+		started   map[string]chain.Slot // a and b were restarted, c is silent, unless this says otherwise
+		cReports  string                // incarnation
+		noLease   bool
+		witness   bool // c
+		takeOver  bool
+		wantGrant bool
 	}{
 		{name: "in time", now: late - 1, started: map[string]chain.Slot{"a": 150, "b": 150}, wantGrant: true},
 		{name: "too late", now: late},
 		{name: "the managers were back in time", now: 900, started: map[string]chain.Slot{"a": late - 1}, wantGrant: true},
-		{name: "but an older survivor takes no turns", now: 900, started: map[string]chain.Slot{"a": late - 1}, older: true},
 		{name: "the silent one never signs", now: late, witness: true, wantGrant: true},
 		{name: "an operator takes over", now: late, takeOver: true, wantGrant: true},
 		{name: "all are back", now: late, cReports: incC, wantGrant: true},
@@ -45,9 +44,6 @@ func TestOldGroupIsFenced(t *testing.T) {
 				}
 				m := s.Members[id]
 				m.Started, m.Witness = slot.UnixMilli(), c.witness && id == "c"
-				if c.older && id == "c" {
-					m.EntryVersion = turnTakingVersion - 1
-				}
 				s.Members[id] = m
 			}
 			peers["c"] = health.Peer{Report: health.Report{Incarnation: c.cReports}}

@@ -35,7 +35,6 @@ func TestReasonsToRelease(t *testing.T) {
 		"it has skipped a slot": {skipped, "went by unsigned"},
 		"whether it is paused is unknown": {
 			all(skipped, func(c *scene) { c.node.view.Paused, c.node.view.PausedKnown = true, false }), "went by unsigned"},
-		"under a long lease": {all(skipped, func(*scene) { in.long = true }), ""},
 		"with a refusal without text": {
 			all(skipped, func(c *scene) { c.node.view.Refused.At = c.now() }), "a slot of ours went by unsigned"},
 

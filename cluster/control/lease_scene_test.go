@@ -129,12 +129,6 @@ func noSchedule(c *scene)    { c.s.Round.Schedule = nil }
 // amongOthers gives us the windows that begin at the slots 72, 108, 144 and so on.
 func amongOthers(c *scene) { c.s.Round.Schedule = []string{"bp", "x", "y"} }
 
-func atVersion8(c *scene) {
-	for id := range c.s.Members {
-		record(id, func(m *fsm.Member) { m.EntryVersion = 8 })(c)
-	}
-}
-
 func onlyMemberA(c *scene) {
 	for _, id := range []string{"b", "c"} {
 		delete(c.s.Members, id)

@@ -37,10 +37,10 @@ var _ = register(
 		"atStake != in.giveUp.block {", "false {", "TestOnlyTheNamedBlockIsGivenUp", "an old command is run again, and costs newer blocks"),
 	caughtIn("test/sim", "TestStaleNodesDoNotReplaceFinalBlocks", keepsFinal, "holder: records no final block",
 		"cluster/control/lease_final_block.go", "max(s.Final.Num, 1) || m.forked(s, n)", "max(s.Final.Num, 1) || m.forked(s, n) || true", "the final blocks of the present window are replaced"),
-	inControl(ordinaryDay, "holder: forgets a stall within minutes", "lease_reserve.go",
-		"-24 * time.Hour", "-5 * time.Minute", "TestPlanReserve", "each stall in our window costs slots"),
+	inControl(ordinaryDay, "holder: forgets a stall within minutes", "lease_stalls.go",
+		"24*time.Hour", "5*time.Minute", "TestWhichDelaysAreStalls", "a host that often stalls goes unnoticed"),
 	inControl(ordinaryDay, "holder: takes an election for a stall", "lease_extend.go", "if leader == c.leader {", "if true {",
-		"TestSlowCommitsWidenTheReserveAndElectionsDoNot", "a failure costs several slots on calm hosts"),
+		"TestASlowCommitIsAStallAndAnElectionIsNot", "calm hosts are reported as stalling"),
 	inControl(ordinaryDay, "holder: takes the blame for a microfork", "lease_lost_blocks.go", "if !punctual {", "if true {",
 		"TestAForkWithANeighborIsNotTheHoldersFault", "a late neighbor moves the lease"),
 
