@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/proc"
 	"roundtable/node"
@@ -165,8 +166,8 @@ func (m *move) compareBinaries(
 
 // cannotRun reports whether a program is missing, is not executable, or exited with an error. A timeout proves nothing.
 func cannotRun(err error) bool {
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exit.Exited()
+	if failure, ok := errors.AsType[*child.HelperError](err); ok && failure.Err == nil {
+		return failure.Code > 0
 	}
 	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
 }

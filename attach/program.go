@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
-	"time"
 
 	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/lib/child"
@@ -24,16 +23,11 @@ func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 }
 
 func runNodeos(ctx context.Context, p node.Program, option string, user *syscall.Credential) (string, error) {
-	const limit = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, p.Path, option)
-	var out strings.Builder
-	cmd.Env = p.Env
-	cmd.Stdout = &out
-	cmd.WaitDelay = time.Second
-	err := child.Run(cmd, child.Options{User: user})
-	return out.String(), err
+	out, err := child.Helper{
+		Path: p.Path, Args: []string{option}, BaseEnv: p.Env, User: user,
+		Stderr: func([]byte) {}, // a wrapper script may print secrets, which must stay out of the error
+	}.Query(ctx)
+	return string(out), err
 }
 
 // checkGate tests nodeos against a signing gate, running as the node's user.

@@ -14,7 +14,7 @@
 //   - client: its HTTP API.
 //   - log: reading and parsing its output.
 //   - monitor: the chain as the node sees it.
-//   - exec: other processes, such as hooks, workers and temporary nodes.
+//   - exec: other processes, such as volume drivers and temporary nodes.
 //
 // An order is a request to start, stop or restart the node. The keeper is the parent process that lets nodeos outlive
 // its manager, and a sidecar is a program that runs while nodeos is up. A stride is a completed part of the block log.

@@ -238,8 +238,8 @@ func (n *TemporaryNode) startDirectly() error {
 
 // execute creates the node's process.
 func (n *TemporaryNode) execute(cmd *exec.Cmd) (nodeProcess, error) {
-	cmd.Env = environment(n.spec.Program.Env)
-	c, err := startChildAs(cmd, n.wrapper.User)
+	cmd.Env = child.Environment(n.spec.Program.Env)
+	c, err := child.StartHelper(cmd, n.wrapper.User)
 	if err != nil {
 		return nil, err
 	}
@@ -248,9 +248,9 @@ func (n *TemporaryNode) execute(cmd *exec.Cmd) (nodeProcess, error) {
 	if n.spec.Urgent {
 		_ = unix.Setpriority(unix.PRIO_PGRP, c.PID(), UrgentNiceness) // fails only if our priority is even lower
 	} else {
-		lowerPriority(c.PID())
+		child.LowerPriority(c.PID())
 	}
-	_ = Expendable(c.PID())
+	_ = child.Expendable(c.PID())
 	return c, nil
 }
 
@@ -271,7 +271,7 @@ func (n *TemporaryNode) Dial() (*Client, error) { return NewClient(ClientConfig{
 func (n *TemporaryNode) Done() <-chan struct{} { return n.child.Done() }
 
 // ExitText waits for Done, and says how nodeos has exited, such as "exit code 254".
-func (n *TemporaryNode) ExitText() string { return describeExit(n.child) }
+func (n *TemporaryNode) ExitText() string { return n.child.ExitText() }
 
 // Output returns the last lines of nodeos' log. They are not masked.
 func (n *TemporaryNode) Output() string { return n.output.text() }

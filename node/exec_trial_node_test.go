@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/child"
 	"roundtable/test/loopback"
 	"roundtable/test/poll"
 )
@@ -228,7 +229,7 @@ func TestTrialOfAHangingNode(t *testing.T) {
 	}
 	poll.True(t, 10*time.Second, "nodeos is expendable", func() bool {
 		score, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/oom_score_adj")
-		return err == nil && strings.TrimSpace(string(score)) == strconv.Itoa(expendableScore)
+		return err == nil && strings.TrimSpace(string(score)) == strconv.Itoa(child.ExpendableScore)
 	})
 	begun := time.Now()
 	cancel()

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/private"
 )
 
@@ -29,7 +30,7 @@ import (
 type Volume struct {
 	Path string
 	Env  []string     // added to this process's environment
-	Log  *slog.Logger // receives what the driver prints, like Hook.Log; nil = discard
+	Log  *slog.Logger // receives what the driver prints, like child.Hook.Log; nil = discard
 }
 
 const defaultVolumeTimeout = 10 * time.Minute // if the context has no deadline
@@ -53,9 +54,8 @@ func (v Volume) Take(ctx context.Context, id, dir string) (mountpoint string, er
 		return "", fmt.Errorf("node: %w: %s take printed no folder", ErrVolume, v.Path)
 	}
 	if info, err := os.Stat(mountpoint); err != nil || !info.IsDir() || !filepath.IsAbs(mountpoint) {
-		logHookOutput(v.Log, v.Path, private.NewOutput(mountpoint), true)
-		return "", fmt.Errorf("node: %w: %s take printed a last line which is not a folder on this host%s", ErrVolume,
-			v.Path, outputNote)
+		err := fmt.Errorf("node: %w: %s take printed a last line which is not a folder on this host", ErrVolume, v.Path)
+		return "", child.LogOutput(v.Log, v.Path, private.NewOutput(mountpoint), err)
 	}
 	return mountpoint, nil
 }
@@ -76,22 +76,18 @@ func (v Volume) run(ctx context.Context, args ...string) (lastLine string, err e
 		ctx, cancel = context.WithTimeout(ctx, defaultVolumeTimeout)
 		defer cancel()
 	}
-	var stderr []string
-	err = RunWorker(ctx, WorkerConfig{
-		Path: v.Path, Args: args, Env: v.Env,
-		Line: func(b []byte) {
+	var stderr child.Tail
+	err = child.Helper{
+		Path: v.Path, Args: args, Env: v.Env, Stderr: stderr.Add,
+		Stdout: func(b []byte) {
 			if text := strings.TrimSpace(string(b)); text != "" {
 				lastLine = text
 			}
 		},
-		Said: func(b []byte) { stderr = lastLines(stderr, b) },
-	})
-	isLogged := logHookOutput(v.Log, v.Path, private.NewOutput(strings.Join(stderr, "\n")), err != nil)
+	}.Run(ctx)
+	err = child.LogOutput(v.Log, v.Path, stderr.Private(), err)
 	if err == nil {
 		return lastLine, nil
-	}
-	if isLogged {
-		err = fmt.Errorf("%w%s", err, outputNote)
 	}
 	return "", fmt.Errorf("node: %w: %s %s: %w", ErrVolume, v.Path, args[0], err)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -286,4 +287,9 @@ func (s *stream) lookUpLevel(level slog.Level) (enabled bool) {
 		}
 	}
 	return *w == levelOn
+}
+
+// isClosed reports whether err means that a pipe was closed during the read.
+func isClosed(err error) bool {
+	return errors.Is(err, os.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
 }

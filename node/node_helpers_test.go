@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -29,10 +26,6 @@ func helper(role string) int {
 		return fakeManager()
 	case "sidecar":
 		return fakeSidecar()
-	case "hook":
-		return fakeHook()
-	case "worker":
-		return fakeWorker()
 	case "waiter": // waits as a supervisor does, and says for what
 		l := DefaultLayout(os.Getenv("NODE_TEST_FILE"))
 		held := l.inUseError()
@@ -224,77 +217,9 @@ func fakeSidecar() int {
 	return 0
 }
 
-// fakeHook behaves according to its first argument.
-func fakeHook() int {
-	fmt.Println("checking", os.Getenv("HOOK_WORD"), os.Getenv("ROUNDTABLE_TOKEN"))
-	switch os.Args[1] {
-	case "refuses":
-		for i := range 100 {
-			fmt.Fprintln(os.Stderr, "reason", i)
-		}
-		fmt.Fprintln(os.Stderr, "signature-provider = EOS6x=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3")
-		return 7
-	case "hangs": // with a child that ignores signals, too
-		signal.Ignore(syscall.SIGTERM)
-		child := exec.Command(os.Args[0], "hangs too")
-		child.Stdout = os.Stdout
-		child.Env = append(os.Environ(), "NODE_TEST_ROLE=hook")
-		if err := child.Start(); err != nil {
-			return 9
-		}
-		fmt.Println("pid", child.Process.Pid)
-		_ = os.WriteFile(os.Getenv("HOOK_FILE"), fmt.Append(nil, child.Process.Pid), 0o600)
-		_ = child.Wait()
-	case "hangs too":
-		<-time.After(time.Hour) // not select {}: without cgo, Go aborts a program in which all goroutines are blocked
-	case "flood":
-		for range 10000 {
-			fmt.Println(strings.Repeat("x", 5000))
-		}
-		fmt.Println("the end")
-	}
-	return 0
-}
-
-// fakeWorker behaves according to its first argument.
-func fakeWorker() int {
-	term := make(chan os.Signal, 1)
-	signal.Notify(term, syscall.SIGTERM)
-	fmt.Println("worker", os.Getpid(), os.Getenv("WORKER_WORD"), os.Getenv("ROUNDTABLE_TOKEN"))
-	fmt.Fprintln(os.Stderr, "signature-provider = EOS6x=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3")
-	switch os.Args[1] {
-	case "echo":
-		_, _ = io.Copy(os.Stdout, os.Stdin)
-	case "fails":
-		fmt.Fprintln(os.Stderr, "no permission")
-		return 7
-	case "long":
-		fmt.Println(strings.Repeat("x", maxWorkerLineSize+10))
-		fmt.Println("after it")
-	case "flood":
-		for i := range 20000 {
-			fmt.Println("line", i)
-		}
-	case "threads": // as many as possible, until it is signalled
-		for range 20 {
-			go func() { runtime.LockOSThread(); select {} }()
-		}
-		<-term
-	case "stubborn":
-		<-time.After(time.Hour) // not select {}: without cgo, Go aborts a program in which all goroutines are blocked
-	}
-	return 0
-}
-
 // fakeManager runs a supervisor until it is killed.
 func fakeManager() int {
 	dir := os.Getenv("NODE_TEST_DIR")
-	if dir == "" { // it has a worker
-		err := RunWorker(context.Background(), WorkerConfig{Path: os.Args[0], Args: []string{"stubborn"}, Env: []string{"NODE_TEST_ROLE=worker"},
-			Line: func(b []byte) { fmt.Println("child", strings.Fields(string(b))[1]) }})
-		fmt.Println(err)
-		return 1
-	}
 	s, err := New(Config{Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos"), ConfigDir: dir + "/config", DataDir: dir + "/data",
 		Pipeline: NewPipeline(PipelineConfig{}), Ready: func(context.Context) error { return nil }})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/child"
 	"roundtable/logkey"
 )
 
@@ -89,7 +90,7 @@ func (s *Supervisor) tryAdopt(ctx context.Context, n keeper.Node, o order) error
 // setupDigest fingerprints the program and these configuration files, excluding one-off arguments. If a new release
 // changes this computation, reloading the manager into that release triggers a rollout.
 func (s *Supervisor) setupDigest(config, logging []byte) string {
-	env := slices.Sorted(slices.Values(environment(s.program.Env)))
+	env := slices.Sorted(slices.Values(child.Environment(s.program.Env)))
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)
 	return fmt.Sprintf("%x", sha256.Sum256(all))
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os/exec"
 	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/lib/child"
 	"roundtable/logkey"
 )
 
@@ -112,7 +114,9 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	if sc.Path == "" {
 		return "", errors.New("no path")
 	}
-	c, finish, err := startHelper(sc.Path, sc.Args, helperEnv(env, sc.Env), nil, func(b []byte) { s.cfg.Pipeline.SidecarLine(sc.Name, b) })
+	cmd := exec.Command(sc.Path, sc.Args...) //nolint:noctx // it is stopped by signals, SIGTERM first
+	cmd.Env = append(child.Environment(env), sc.Env...)
+	c, finish, err := child.StartLogged(cmd, func(b []byte) { s.cfg.Pipeline.SidecarLine(sc.Name, b) })
 	if err != nil {
 		return "", err
 	}
@@ -125,32 +129,21 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	select {
 	case <-c.Done():
 		finish()
-		return describeExit(c), nil
+		return c.ExitText(), nil
 	case <-ctx.Done():
 	}
 	s.setSidecar(i, func(st *SidecarStatus) { st.State = StateStopping })
 	_ = c.Signal(syscall.SIGTERM)
-	if !closedWithin(c.Done(), s.cfg.Patience) {
+	if !c.ExitsWithin(s.cfg.Patience) {
 		log.Warn("sidecar does not stop, killing it", "pid", c.PID(), "after", s.cfg.Patience)
 		c.Kill()
-		if !closedWithin(c.Done(), sidecarKillTimeout) {
+		if !c.ExitsWithin(sidecarKillTimeout) {
 			log.Error("sidecar survives SIGKILL", "pid", c.PID())
 			return "", nil
 		}
 	}
 	finish()
 	return "", nil
-}
-
-func closedWithin(done <-chan struct{}, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-done:
-		return true
-	case <-t.C:
-		return false
-	}
 }
 
 func (s *Supervisor) setSidecar(i int, change func(*SidecarStatus)) {

@@ -7,13 +7,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/internal/antelope/genesisfile"
 	"roundtable/internal/antelope/nodeargs"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/redact"
 )
 
@@ -96,7 +96,7 @@ func (s *Supervisor) buildCommand(layout Layout, p plan) (*exec.Cmd, error) {
 		return nil, err
 	}
 	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // stopped by SIGTERM, not by a context's SIGKILL
-	cmd.Env = environment(s.program.Env)
+	cmd.Env = child.Environment(s.program.Env)
 	return cmd, nil
 }
 
@@ -113,7 +113,7 @@ func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess,
 			closePipes(ours)
 		}
 	}()
-	stderr, toStderr, err := pipe()
+	stderr, toStderr, err := child.Pipe()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -127,7 +127,7 @@ func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess,
 			return nil, nil, fmt.Errorf("stdout: %w", err)
 		}
 	} else {
-		stdout, toStdout, err = pipe()
+		stdout, toStdout, err = child.Pipe()
 		if err != nil {
 			return nil, nil, err
 		}
@@ -169,14 +169,4 @@ func (s *Supervisor) drain(pipes []*os.File) chan struct{} {
 		close(drained)
 	}()
 	return drained
-}
-
-// environment removes variables that nodeos must not inherit.
-func environment(env []string) []string {
-	if env == nil {
-		env = os.Environ()
-	}
-	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
-		return strings.HasPrefix(kv, "JOURNAL_STREAM=") || strings.HasPrefix(kv, "ROUNDTABLE_") || strings.HasPrefix(kv, "NOTIFY_SOCKET=")
-	})
 }

@@ -20,8 +20,8 @@ import (
 	"roundtable/backup/store"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/userpath"
-	"roundtable/node"
 	"roundtable/node/reader"
 	"roundtable/security"
 )
@@ -256,7 +256,7 @@ func readerWorkerCommand() *cobra.Command {
 		Long: "Reads its configuration as JSON lines from stdin, and reports its status in JSON lines on stdout. " +
 			"It is started by a manager, and exits when stdin is closed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = node.Expendable(os.Getpid()) // no data is lost if it is killed
+			_ = child.Expendable(os.Getpid()) // no data is lost if it is killed
 			if err := security.NoCoreDumps(); err != nil {
 				return err
 			}

@@ -23,10 +23,10 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/hang"
 	"roundtable/logkey"
 	"roundtable/manager"
-	"roundtable/node"
 	"roundtable/security"
 )
 
@@ -228,7 +228,7 @@ func workerCommand() *cobra.Command {
 		Long: "Reads one job as JSON from stdin and reports progress in JSON lines on stdout. " +
 			"It is started by a manager, at low priority, and exits with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = node.Expendable(os.Getpid()) // do this first, since a job may need a lot of memory
+			_ = child.Expendable(os.Getpid()) // do this first, since a job may need a lot of memory
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			return worker.Run(ctx, cmd.InOrStdin(), cmd.OutOrStdout())

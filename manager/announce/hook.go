@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"roundtable/config"
-	"roundtable/node"
+	"roundtable/internal/lib/child"
 )
 
 // runHook passes a message to the operator's program.
@@ -24,7 +24,7 @@ func runHook(ctx context.Context, c *config.Config, m Message) (reply, error) {
 	if len(m.Events) > 0 {
 		first = m.Events[0]
 	}
-	output, err := node.Hook{Path: c.Notify.OnEvent, Input: append(input, '\n'), Env: []string{
+	output, err := child.Hook{Path: c.Notify.OnEvent, Input: append(input, '\n'), Env: []string{
 		"ROUNDTABLE_CLUSTER=" + m.Cluster, "ROUNDTABLE_TOLD_BY=" + m.Teller, "ROUNDTABLE_SEVERITY=" + m.Severity,
 		"ROUNDTABLE_TITLE=" + m.Title, "ROUNDTABLE_TEXT=" + m.Text, "ROUNDTABLE_STATE=" + first.State,
 		"ROUNDTABLE_CODE=" + first.Code, "ROUNDTABLE_MEMBER=" + first.Member, "ROUNDTABLE_SINCE=" + first.Since,

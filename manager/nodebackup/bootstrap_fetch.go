@@ -14,13 +14,13 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/hang"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
-	"roundtable/node"
 )
 
 // initialData is a [bootstrap] source that is ready to install.
@@ -241,7 +241,7 @@ func (s *starter) runScript(ctx context.Context, script, staging string) (string
 	defer stop()
 	ctx, cancel := untilIdle(ctx, c.Backup.StepLimit.D(), staging)
 	defer cancel()
-	_, err := node.Hook{Path: script, Log: s.log, Env: []string{
+	_, err := child.Hook{Path: script, Log: s.log, Env: []string{
 		"ROUNDTABLE_FOLDER=" + staging, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		"ROUNDTABLE_DATA=" + c.Node.DataDir,
 		"ROUNDTABLE_CHAIN_ID=" + chain,

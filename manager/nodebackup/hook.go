@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"roundtable/internal/lib/child"
 	"roundtable/logkey"
-	"roundtable/node"
 )
 
 // Outcomes passed to the hook that runs after an operation.
@@ -59,7 +59,7 @@ func (b *backups) runHook(ctx context.Context, hook string, j *journal, outcome 
 	c := b.cfg()
 	ctx, cancel := context.WithTimeout(ctx, c.Backup.HookTimeout.D())
 	defer cancel()
-	_, err := node.Hook{Path: hook, Log: b.log, Env: []string{
+	_, err := child.Hook{Path: hook, Log: b.log, Env: []string{
 		"ROUNDTABLE_KIND=" + j.Kind, fmt.Sprintf("ROUNDTABLE_OPERATION=%d", j.Operation), "ROUNDTABLE_BACKUP=" + j.Backup,
 		"ROUNDTABLE_REPOSITORY=" + j.Repository, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		"ROUNDTABLE_DATA=" + c.Node.DataDir, "ROUNDTABLE_OUTCOME=" + outcome,

@@ -21,6 +21,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/proc"
@@ -57,9 +58,9 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	var reported, parseErr error
-	err = node.RunWorker(running, node.WorkerConfig{
+	err = child.Helper{
 		Path: proc.OwnProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
-		Line: func(text []byte) {
+		Stdout: func(text []byte) {
 			l, err := worker.ReadLine(text)
 			switch {
 			case err != nil:
@@ -71,7 +72,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 				on(l)
 			}
 		},
-	})
+	}.Run(running)
 	switch {
 	case reported != nil && ctx.Err() != nil:
 		return fmt.Errorf("%w: %w", context.Cause(ctx), reported)
@@ -160,7 +161,7 @@ func (r *repositories) run(
 	}
 	err := r.runJob(ctx, j, line)
 	for try := 2; try <= maxWorkerAttempts && !delivered && ctx.Err() == nil; try++ {
-		dead, ok := errors.AsType[*node.WorkerError](err)
+		dead, ok := errors.AsType[*child.HelperError](err)
 		if !ok || dead.Signal == 0 {
 			break
 		}

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/backup/worker"
 	"roundtable/fsm"
+	"roundtable/internal/lib/child"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -194,7 +195,7 @@ func TestKilledWorkers(t *testing.T) {
 	runs, kills := 0, maxWorkerAttempts-1
 	v.runJob = func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 		if runs++; runs <= kills {
-			return &node.WorkerError{Text: "killed", Code: -1, Signal: syscall.SIGKILL}
+			return &child.HelperError{Text: "killed", Code: -1, Signal: syscall.SIGKILL}
 		}
 		return work(ctx, j, on)
 	}

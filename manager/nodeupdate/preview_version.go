@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"roundtable/config"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/versions"
@@ -25,7 +26,7 @@ func CheckStart(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	return node.CheckProgramFile(cmp.Or(v.Binary, c.Node.Path))
+	return child.CheckProgramFile(cmp.Or(v.Binary, c.Node.Path))
 }
 
 func checkedVersion(c *config.Config) (version, error) {
@@ -57,5 +58,5 @@ func (u *Updater) StartObstacle() error {
 	if err != nil {
 		return err
 	}
-	return node.CheckProgramFile(cmp.Or(v.Binary, u.nodeStatus().Path, u.Config().Node.Path))
+	return child.CheckProgramFile(cmp.Or(v.Binary, u.nodeStatus().Path, u.Config().Node.Path))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/internal/lib/child"
 	"roundtable/node/versions"
 )
 
@@ -139,7 +139,7 @@ func (u *Updater) Ready(ctx context.Context, up fsm.Upgrade) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Upgrade.HookTimeout.D())
 	defer cancel()
 	v, _ := u.Node.Monitor.View()
-	_, err := node.Hook{Path: hook, Log: u.Log, Env: []string{
+	_, err := child.Hook{Path: hook, Log: u.Log, Env: []string{
 		"ROUNDTABLE_TAG=" + up.Tag, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
 		fmt.Sprintf("ROUNDTABLE_BLOCK=%d", v.Head.Num),
 	}}.Run(ctx)

@@ -2,6 +2,9 @@
 //
 // Each child leads its own process group, so ^C at the terminal does not reach it, and its descendants can be killed
 // with it.
+//
+// Helper, in helper.go, is the one way to run a program to completion, and Hook is built on it. Process, in child.go,
+// is for programs that keep running.
 package child
 
 import (
@@ -10,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -139,6 +143,9 @@ func (p *Process) Running() bool {
 	}
 }
 
+// ExitsWithin waits up to the given time for Done, and reports whether it was closed.
+func (p *Process) ExitsWithin(timeout time.Duration) bool { return closedWithin(p.done, timeout) }
+
 // Wait waits for Done, and returns the result of exec.Cmd.Wait. It can be called repeatedly.
 func (p *Process) Wait() error {
 	<-p.done
@@ -157,6 +164,15 @@ func (p *Process) Exit() (code int, signal syscall.Signal) {
 		return -1, status.Signal()
 	}
 	return state.ExitCode(), 0
+}
+
+// ExitText waits for Done, and says how the child has exited, such as "exit code 254".
+func (p *Process) ExitText() string {
+	code, signal := p.Exit()
+	if signal != 0 {
+		return "killed by signal " + signal.String()
+	}
+	return "exit code " + strconv.Itoa(code)
 }
 
 // Signal sends a signal to the child alone. It is not an error if the child has exited.

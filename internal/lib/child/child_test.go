@@ -12,14 +12,22 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"go.uber.org/goleak"
 )
 
 // parentRole makes the test binary a parent whose child reports the death signal.
 const parentRole = "CHILD_TEST_PARENT"
 
 func TestMain(m *testing.M) {
+	if fake, ok := fakes[os.Getenv(roleVariable)]; ok {
+		os.Exit(fake())
+	}
+	if err := os.Setenv("GORACE", "atexit_sleep_ms=0"); err != nil { // otherwise each fake takes a second to exit
+		panic(err)
+	}
 	if os.Getenv(parentRole) == "" {
-		os.Exit(m.Run())
+		goleak.VerifyTestMain(m) // exits
 	}
 	cmd := exec.Command("sh", "-c", `trap 'trap "" USR1; echo signalled; exit' USR1; echo ready; read line`)
 	cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout

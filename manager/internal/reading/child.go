@@ -14,9 +14,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/proc"
 	"roundtable/logkey"
-	"roundtable/node"
 	"roundtable/node/reader"
 )
 
@@ -87,14 +87,17 @@ func (r *Reading) runChild(ctx context.Context) error {
 	wg.Go(func() { r.sendJobs(ctx, jobs, job) })
 	wg.Go(func() { r.watchChild(ctx, end, job) })
 	log := logForwarder{log: r.cfg.Log}
-	err = r.runWorker(ctx, node.WorkerConfig{
-		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.handleStatus, Said: log.line,
+	err = r.runWorker(ctx, child.Helper{
+		Path: proc.OwnProgram, Args: []string{reader.Subcommand},
+		Stdin: stdin, Stdout: r.handleStatus, Stderr: log.line,
 	})
 	end(log.explain(err))
 	_, _ = stdin.Close(), jobs.Close() // also unblocks a write that the child never read
 	wg.Wait()
 	return context.Cause(ctx)
 }
+
+func runWorker(ctx context.Context, h child.Helper) error { return h.Run(ctx) }
 
 // sendJobs sends the child its settings, and resends them whenever the cluster-derived part changes.
 func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {

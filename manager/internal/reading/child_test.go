@@ -15,7 +15,7 @@ import (
 	"roundtable/cluster/control/controltest"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/internal/lib/child"
 )
 
 func TestTheChildIsRestarted(t *testing.T) {
@@ -27,7 +27,7 @@ func TestTheChildIsRestarted(t *testing.T) {
 		r.pass(time.Second, func() { r.says.Head = 7 })
 		r.pass(0, func() { r.says = nil })
 		for i, pause := range []time.Duration{minRestartDelay, 2 * minRestartDelay, 4 * minRestartDelay} {
-			r.exit <- &node.WorkerError{Text: "exit code 2"}
+			r.exit <- &child.HelperError{Text: "exit code 2"}
 			if r.pass(pause-time.Millisecond, nil); r.starts != i+1 {
 				t.Fatalf("%d starts before pause %d is over", r.starts, i)
 			}

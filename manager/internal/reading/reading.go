@@ -15,6 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/lib/child"
 	"roundtable/node"
 	"roundtable/notify"
 	"roundtable/security"
@@ -45,7 +46,7 @@ type Reading struct {
 	cfg Config
 	dir string
 
-	runWorker       func(context.Context, node.WorkerConfig) error
+	runWorker       func(context.Context, child.Helper) error
 	access          notify.Value[clusterSettings]
 	child           notify.Value[childState] // written by one goroutine at a time
 	hold            notify.Value[hold]
@@ -61,7 +62,7 @@ type Reading struct {
 
 // New returns a reader, without starting anything or touching a file.
 func New(cfg Config) *Reading {
-	return &Reading{cfg: cfg, dir: cfg.Settings().ReaderDir(), runWorker: node.RunWorker}
+	return &Reading{cfg: cfg, dir: cfg.Settings().ReaderDir(), runWorker: runWorker}
 }
 
 // Run runs the child and manages the node until ctx ends.

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
-	"roundtable/node"
 )
 
 // logForwarder copies the log of one child process to the manager's. It is not safe for concurrent use.
@@ -58,10 +58,10 @@ func valueOf(raw json.RawMessage) slog.Value {
 // maxErrorBytes limits the child's output quoted in a status, in bytes.
 const maxErrorBytes = 400
 
-// explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.
+// explain turns the result of child.Helper.Run into one line. The rest of the output is in the log already.
 func (r *logForwarder) explain(err error) error {
 	text := "it exited unexpectedly"
-	if failed, ok := errors.AsType[*node.WorkerError](err); ok {
+	if failed, ok := errors.AsType[*child.HelperError](err); ok {
 		text = failed.Text
 	} else if err != nil {
 		text = err.Error()

@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster/control/controltest"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/lib/child"
 	"roundtable/node"
 	"roundtable/node/reader"
 )
@@ -88,24 +89,24 @@ func (r *rig) configure(change func(*config.Reader)) {
 	r.settings.Store(&c)
 }
 
-func (r *rig) runFake(ctx context.Context, c node.WorkerConfig) error {
+func (r *rig) runFake(ctx context.Context, c child.Helper) error {
 	r.mu.Lock()
 	r.starts, r.stdin = r.starts+1, c.Stdin
 	r.mu.Unlock()
-	c.Line([]byte(`{"state": "starting"}`))
+	c.Stdout([]byte(`{"state": "starting"}`))
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case err := <-r.exit:
-			c.Said([]byte("panic: out of luck"))
+			c.Stderr([]byte("panic: out of luck"))
 			return err
 		case <-time.After(manageInterval):
 		}
 		r.mu.Lock()
 		if r.says != nil {
 			line, _ := json.Marshal(r.says) // cannot fail
-			c.Line(line)
+			c.Stdout(line)
 		}
 		r.mu.Unlock()
 	}

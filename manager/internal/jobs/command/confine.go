@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/proc"
-	"roundtable/node"
 )
 
 // Unconfined returns why this host cannot isolate commands from the manager's keys, or "" if it can.
@@ -79,7 +79,7 @@ func start(p plan) (pid int, err error) {
 // reserve far more than they use.
 func applyLimits(pid int, memory uint64, files ruleset) error {
 	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
-	_ = node.Expendable(pid)                                                               // some containers forbid it
+	_ = child.Expendable(pid)                                                              // some containers forbid it
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, uintptr(pid), idle) // may be unsupported
 	if err := cmp.Or(unix.Setpgid(pid, pid), unix.Setpriority(unix.PRIO_PROCESS, pid, nice)); err != nil {
 		return fmt.Errorf("cannot lower the command's priority: %w", err)

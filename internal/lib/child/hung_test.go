@@ -1,4 +1,4 @@
-package node
+package child
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func TestHelpersOnAShareThatHangs(t *testing.T) {
 			return runHook(ctx, "/bin/cat", path)
 		}, unkillable},
 		"worker": {func(ctx context.Context, path string) error {
-			return RunWorker(ctx, WorkerConfig{Path: "/bin/cat", Args: []string{path}, Patience: time.Second})
+			return (Helper{Path: "/bin/cat", Args: []string{path}, Patience: time.Second}).Run(ctx)
 		}, unkillable},
 		"program": {func(ctx context.Context, path string) error {
 			return runHook(ctx, path)
