@@ -28,12 +28,3 @@ func TooLongForCron(jitter int64, cron string) bool {
 	gap, err := due.ShortestGap(cron, start, time.Duration(jitter)*time.Millisecond)
 	return err == nil && TooLong(jitter, gap.Milliseconds(), 0)
 }
-
-// Within returns the jitter for a run that the next one follows after interval. A stored jitter may be too long for
-// that, and a clock change may shorten a gap. Half of the interval then takes its place.
-func Within(jitter, interval int64) int64 {
-	if TooLong(jitter, interval, 0) {
-		return interval / 2
-	}
-	return jitter
-}

@@ -2,13 +2,11 @@ package schedule
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"roundtable/chain"
 	"roundtable/clock/due"
 	"roundtable/fsm"
-	"roundtable/internal/feature/jitter"
 )
 
 // ErrNoHead means that a block-based schedule cannot start yet.
@@ -22,7 +20,7 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	case when.Every != 0:
 		return now.UnixMilli() + when.Every, nil
 	case when.Cron != "":
-		return nextDueAfter(when, 0, now.UnixMilli())
+		return scheduleOf(when).Next(0, now.UnixMilli())
 	case when.Blocks != 0 && head == 0:
 		return 0, ErrNoHead
 	case when.Blocks != 0:
@@ -32,72 +30,44 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	}
 }
 
-// nextDueAfter returns a periodic schedule's earliest due time or block beyond "after". Intervals are counted from
-// "first".
-func nextDueAfter(when fsm.JobSchedule, first, after int64) (int64, error) {
-	if when.Cron == "" {
-		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil
-	}
-	zone, err := due.Zone(when.Zone)
-	if err != nil {
-		return 0, err
-	}
-	next, err := due.Cron(when.Cron, zone, time.UnixMilli(after))
-	return next.UnixMilli(), err
-}
-
-// latestDue returns the last due time or block that is not after "at". first is a known due time or block.
-func latestDue(when fsm.JobSchedule, first, at int64) (int64, error) {
-	// Searching backwards in growing steps keeps this cheap after a long downtime.
-	for back := int64(1); ; back *= 8 {
-		last := int64(0)
-		next, err := nextDueAfter(when, first, max(at-back, first))
-		for err == nil && next <= at {
-			last = next
-			next, err = nextDueAfter(when, first, next)
-		}
-		if err != nil || last != 0 || at-back <= first {
-			return max(last, first), err
-		}
-	}
-}
-
-// dueUnit returns the milliseconds per unit of Job.Due.
-func dueUnit(when fsm.JobSchedule) int64 {
+// scheduleOf returns the schedule by which a job is due.
+func scheduleOf(when fsm.JobSchedule) due.Schedule {
+	s := due.Schedule{Period: max(when.Every, int64(when.Blocks)), Cron: when.Cron, Zone: when.Zone}
 	if when.ByBlock() {
-		return chain.SlotMillis
+		s.BlockMillis = chain.SlotMillis
 	}
-	return 1
+	return s
 }
 
 // firesAt returns Job.Due plus its jitter, which is the same on every leader.
 func firesAt(j fsm.Job) int64 {
-	longest := j.Spec.Jitter
-	if j.Spec.When.Cron != "" && longest > 0 {
-		if following, err := nextDueAfter(j.Spec.When, j.Due, j.Due); err == nil { // otherwise there is no later run
-			longest = jitter.Within(longest, following-j.Due)
-		}
+	s := scheduleOf(j.Spec.When)
+	jitter := j.Spec.Jitter
+	// A stored job with an interval keeps even a jitter that is too long, so that all releases agree on when it fires.
+	if s.Cron != "" {
+		jitter = s.FitJitter(j.Due, jitter)
 	}
-	return j.Due + due.Jitter(j.Spec.ID, j.Due, longest/dueUnit(j.Spec.When))
+	return s.FiresAt(j.Spec.ID, j.Due, jitter)
 }
 
 // lateness returns whether a due job is too late to fire, and its next Due. now is a time or the head block.
 func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
-	when, late := j.Spec.When, j.Spec.Late/dueUnit(j.Spec.When)
+	s := scheduleOf(j.Spec.When)
+	late := s.Units(j.Spec.Late)
 	now -= firesAt(j) - j.Due // jitter does not count as lateness
 	skip = !j.Spec.CatchUp && j.Spec.Late != 0 && now-j.Due > late
 	switch {
-	case !when.Periodic():
+	case !j.Spec.When.Periodic():
 		return skip, 0, nil
 	case skip: // later due times that are not yet too late still fire
-		next, err = nextDueAfter(when, j.Due, now-late-1)
+		next, err = s.Next(j.Due, now-late-1)
 		return true, next, err
 	case !j.Spec.CatchUp && j.Spec.Late == 0:
-		if next, err = latestDue(when, j.Due, now); err != nil || next != j.Due {
+		if next, err = s.Latest(j.Due, now); err != nil || next != j.Due {
 			return true, next, err
 		}
 	}
-	next, err = nextDueAfter(when, j.Due, now)
+	next, err = s.Next(j.Due, now)
 	return false, next, err
 }
 
@@ -114,10 +84,10 @@ func (l *planner) countMissedRuns(j fsm.Job, since, next int64, skip bool) (coun
 	case !when.Periodic():
 		count = 1
 	case when.Cron == "":
-		count = uint64((next - j.Due) / max(when.Every, int64(when.Blocks)))
+		count = uint64((next - j.Due) / scheduleOf(when).Period)
 	default:
 		for at, err := j.Due, error(nil); at < next && err == nil && count < maxCronTimes; count++ {
-			at, err = nextDueAfter(when, j.Due, at)
+			at, err = scheduleOf(when).Next(j.Due, at)
 		}
 	}
 	if !skip {
@@ -126,12 +96,7 @@ func (l *planner) countMissedRuns(j fsm.Job, since, next int64, skip bool) (coun
 	return count
 }
 
-func dueText(j fsm.Job) string {
-	if j.Spec.When.ByBlock() {
-		return fmt.Sprintf("block %d", j.Due)
-	}
-	return time.UnixMilli(j.Due).UTC().Format(time.RFC3339)
-}
+func dueText(j fsm.Job) string { return scheduleOf(j.Spec.When).Text(j.Due) }
 
 // Pauses, in ms.
 const (
