@@ -115,6 +115,9 @@ func (w *world) Since() time.Time { return w.up }
 func (w *world) Shooting() bool   { return w.shoots }
 func (w *world) Guard() uint64    { return 128 << 20 }
 
+// describeState describes a state database that has not filled up, and whose size and limit are unknown.
+func (*world) describeState() health.Room { return health.Room{} }
+
 func (w *world) Spaces() []node.Space { return w.spaces }
 
 func (w *world) Connections(context.Context) ([]node.Connection, error) {
