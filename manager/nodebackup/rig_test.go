@@ -90,7 +90,7 @@ type testRunner struct {
 func (r *testRunner) setFree(free func(string) (uint64, error)) { r.freeSpace.Store(&free) }
 
 func openTestRunner(n *localnode.Node, u Updater, alarm func(name, subject, text string), log *slog.Logger) (*testRunner, error) {
-	r := &testRunner{system: realSystem(time.Now), paths: nodedata.Paths{Config: u.Config, Setup: nextSetupOf(u)}}
+	r := &testRunner{system: realSystem(time.Now), paths: nodedata.Paths{Config: u.Config, Setup: u.Next}}
 	r.setFree(r.free)
 	var err error
 	r.Runner, err = open(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log, system{
