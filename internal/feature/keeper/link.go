@@ -96,9 +96,8 @@ func (l *Link) Succeeds(home string) bool {
 	return err == nil || l.Kept() != nil
 }
 
-// NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil. It
-// is not a method, because manager.Options would make it public API.
-func NodeSurvivedCrash(l *Link) bool {
+// NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil.
+func (l *Link) NodeSurvivedCrash() bool {
 	return l != nil && l.hello.Crashed && l.hello.Node != nil && !l.hello.Node.Stopping
 }
 

@@ -40,7 +40,7 @@ func TestAHelloSaysWhetherTheNodeSurvivedACrash(t *testing.T) {
 		if err := json.Unmarshal([]byte(packet), &l.hello); err != nil {
 			t.Fatal(err)
 		}
-		if got := NodeSurvivedCrash(&l); got != want {
+		if got := l.NodeSurvivedCrash(); got != want {
 			t.Errorf("%s: got %t, want %t", packet, got, want)
 		}
 	}
