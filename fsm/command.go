@@ -28,6 +28,10 @@ type Command interface {
 	// apply changes s, which is a private copy, or returns a *Refusal. It must not modify anything shared with a
 	// published state.
 	apply(s *State, e Entry) error
+	// minVersion returns the entry version that its fields need, if they were added after its kind; otherwise 0.
+	minVersion() uint32
+	// clipped returns the command with its texts truncated to the length that the state stores.
+	clipped() Command
 }
 
 // Entry is a command in the log, with its proposer's metadata.
@@ -151,10 +155,7 @@ func decodeStrict(b []byte, v any) error {
 func Since(kind string) uint32 { return kinds[kind].since }
 
 func (e Entry) minVersion() uint32 {
-	v := Since(e.Command.Kind())
-	if versioned, ok := e.Command.(interface{ minVersion() uint32 }); ok { // fields were added to this kind later
-		v = max(v, versioned.minVersion())
-	}
+	v := max(Since(e.Command.Kind()), e.Command.minVersion())
 	if e.Actor != "" {
 		v = max(v, 2)
 	}
@@ -177,9 +178,7 @@ func Encode(e Entry) ([]byte, error) {
 	if e.Command == nil {
 		return nil, errors.New("fsm: an entry needs a command")
 	}
-	if clippable, ok := e.Command.(interface{ clipped() Command }); ok {
-		e.Command = clippable.clipped()
-	}
+	e.Command = e.Command.clipped()
 	body, err := json.Marshal(e.Command)
 	if err != nil {
 		return nil, fmt.Errorf("fsm: encode %s: %w", e.Command.Kind(), err)
