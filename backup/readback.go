@@ -23,11 +23,6 @@ const verifiedSuffix = "+verified"
 // to Repository.Readback, which reports progress.
 const readbackGrace = time.Minute
 
-// streamer is a Store that can read an object without holding it in memory.
-type streamer interface {
-	Stream(ctx context.Context, name string) (io.ReadCloser, error)
-}
-
 type storedPack struct {
 	ref       packRef
 	directory []entry
@@ -37,7 +32,7 @@ type storedPack struct {
 // reason, or arrives when the queue is full, is left to Readback, so uploads are never delayed. wait lets the queue
 // drain for up to readbackGrace.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
-	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
+	if !w.src.ReadBack || w.r.cache == "" {
 		return func(storedPack) {}, func() {}
 	}
 	verified, _ := w.r.openJournal(w.id + verifiedSuffix)
@@ -77,7 +72,7 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 
 // verifyStream downloads a pack and verifies the pack and segment checksums, buffering one segment at a time.
 func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p storedPack) error {
-	object, err := r.streamer.Stream(ctx, numberedName(packsPrefix, p.ref.Of, p.ref.Number))
+	object, err := r.store.Stream(ctx, numberedName(packsPrefix, p.ref.Of, p.ref.Number))
 	if err != nil {
 		return err
 	}

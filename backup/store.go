@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"io"
 	"iter"
 	"time"
 )
@@ -22,6 +23,9 @@ type Store interface {
 	Put(ctx context.Context, name string, body []byte) error
 	// Get reads a whole object, or returns ErrNotFound or ErrUnreadable. The caller owns the result.
 	Get(ctx context.Context, name string) ([]byte, error)
+	// Stream opens an object for reading, so that it need not be held in memory. A store in a folder returns
+	// errors.ErrUnsupported.
+	Stream(ctx context.Context, name string) (io.ReadCloser, error)
 	// List yields all objects whose names start with prefix, in no particular order. It stops at the first error, in which
 	// case the list is incomplete.
 	List(ctx context.Context, prefix string) iter.Seq2[Object, error]

@@ -3,8 +3,10 @@
 package backuptest
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"iter"
 	"maps"
@@ -174,6 +176,15 @@ func (m *Memory) Get(ctx context.Context, name string) ([]byte, error) {
 	return slices.Clone(o.body), nil
 }
 
+// Stream opens an object for reading, as a cloud store does.
+func (m *Memory) Stream(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, err := m.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return io.NopCloser(bytes.NewReader(body)), nil
+}
+
 // List yields the objects that exist when the iteration starts.
 func (m *Memory) List(ctx context.Context, prefix string) iter.Seq2[backup.Object, error] {
 	return func(yield func(backup.Object, error) bool) {
@@ -236,6 +247,11 @@ func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
 		return nil, backup.ErrNotFound
 	}
 	return body, err
+}
+
+// Stream returns errors.ErrUnsupported, as a file:// store does.
+func (Folder) Stream(context.Context, string) (io.ReadCloser, error) {
+	return nil, errors.ErrUnsupported
 }
 
 // List yields the objects whose names start with prefix.

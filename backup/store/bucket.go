@@ -89,8 +89,8 @@ func (b *Bucket) Get(ctx context.Context, name string) (body []byte, err error) 
 
 // Stream opens an object for reading, without retries. A file:// store returns errors.ErrUnsupported.
 func (b *Bucket) Stream(ctx context.Context, name string) (io.ReadCloser, error) {
-	c, ok := b.driver.(*cloud)
-	if !ok {
+	c := b.driver.asCloud()
+	if c == nil {
 		return nil, errors.ErrUnsupported
 	}
 	if err := checkName(name); err != nil {

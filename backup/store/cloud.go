@@ -139,6 +139,8 @@ func (c *cloud) diagnose(err error) diagnosis {
 	return c.transport.blameClockSkew(v)
 }
 
+func (c *cloud) asCloud() *cloud { return c }
+
 func (c *cloud) close() error {
 	c.transport.closeIdle()
 	return nil

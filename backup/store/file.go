@@ -418,3 +418,5 @@ func (f *folder) diagnose(err error) diagnosis {
 }
 
 func (f *folder) close() error { return nil }
+
+func (*folder) asCloud() *cloud { return nil }

@@ -56,8 +56,8 @@ func (e lifecycleRule) covers(prefix string) bool { return strings.HasPrefix(pre
 // fewer permissions after a successful Check.
 func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	frees := deletion.Finding{Effect: deletion.Frees, Detail: "deleting frees space"}
-	c, ok := b.driver.(*cloud)
-	if !ok {
+	c := b.driver.asCloud()
+	if c == nil {
 		return frees
 	}
 	ctx, cancel := context.WithTimeout(ctx, lifecycleTimeout)

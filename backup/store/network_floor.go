@@ -102,6 +102,6 @@ func (f *floor) yielding(now time.Time) bool {
 
 // Yielding reports whether transfers are throttling themselves because of a persistent delay on the link.
 func (b *Bucket) Yielding() bool {
-	c, ok := b.driver.(*cloud)
-	return ok && (c.transport.up.yielding(time.Now()) || c.transport.down.yielding(time.Now()))
+	c := b.driver.asCloud()
+	return c != nil && (c.transport.up.yielding(time.Now()) || c.transport.down.yielding(time.Now()))
 }

@@ -48,6 +48,8 @@ type driver interface {
 	remove(ctx context.Context, name string) error
 	diagnose(err error) diagnosis
 	close() error
+	// asCloud returns nil for a folder, which streams no objects, has no lifecycle rules and throttles no transfers.
+	asCloud() *cloud
 }
 
 type diagnosis struct {

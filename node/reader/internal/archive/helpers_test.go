@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"maps"
 	"slices"
@@ -157,6 +158,14 @@ func (s *memoryStore) Get(_ context.Context, name string) (body []byte, err erro
 		return nil
 	})
 	return body, err
+}
+
+func (s *memoryStore) Stream(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, err := s.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return io.NopCloser(bytes.NewReader(body)), nil
 }
 
 func (s *memoryStore) Delete(_ context.Context, name string) error {
