@@ -6,7 +6,6 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
-	"roundtable/internal/feature/capability"
 )
 
 // These methods cannot be added to Cluster, Control and Operations, which other programs implement, so they are found
@@ -19,7 +18,7 @@ type (
 		OwnCount() control.OwnCount
 	}
 	snapshotRestorer interface {
-		SnapshotRestores() capability.SnapshotRestores
+		SnapshotRestores() operations.SnapshotRestores
 	}
 	leaseDecider interface {
 		LeaseDecision() (string, control.LeaseCause)

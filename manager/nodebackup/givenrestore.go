@@ -41,13 +41,13 @@ func (b *backups) givenPath(id string) string {
 	return b.paths.Data(nodedata.StagingFolder, id, "given.bin")
 }
 
-// givenRestores implements capability.RestoreStore.
+// givenRestores implements operations.RestoreStore.
 type givenRestores struct {
 	backups *backups
 	starter *starter
 }
 
-// KeepSource implements capability.RestoreStore.
+// KeepSource implements operations.RestoreStore.
 func (g givenRestores) KeepSource(id, name, sha256 string) error {
 	from, err := source.Parse(name, sha256)
 	if err == nil {
@@ -65,13 +65,13 @@ func (g givenRestores) KeepSource(id, name, sha256 string) error {
 
 const localRestoreFile = "local-restore.json"
 
-// LoadLocal implements capability.RestoreStore.
+// LoadLocal implements operations.RestoreStore.
 func (g givenRestores) LoadLocal() (o fsm.Operation, err error) {
 	o, _, err = durable.Load[fsm.Operation](g.backups.paths.Journal(localRestoreFile))
 	return o, err
 }
 
-// SaveLocal implements capability.RestoreStore.
+// SaveLocal implements operations.RestoreStore.
 func (g givenRestores) SaveLocal(o fsm.Operation) error {
 	return durable.Save(g.backups.paths.Journal(localRestoreFile), o)
 }

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 	"roundtable/logkey"
 )
 
@@ -38,7 +38,7 @@ func reportKey(operation uint64, backup string) string {
 }
 
 // reportFailures implements Runner.ReportFailures.
-func (b *backups) reportFailures(ctx context.Context, list []capability.FailedBackup) {
+func (b *backups) reportFailures(ctx context.Context, list []operations.FailedBackup) {
 	var listed []string
 	for _, f := range list {
 		listed = append(listed, reportKey(f.Operation, f.Backup))

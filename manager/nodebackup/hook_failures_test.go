@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 	"roundtable/test/files"
 )
 
@@ -26,7 +26,7 @@ func newHookRig(t *testing.T) hookRig {
 }
 
 // cleanUp does what the controller does when no operation is running.
-func (r hookRig) cleanUp(failed ...capability.FailedBackup) {
+func (r hookRig) cleanUp(failed ...operations.FailedBackup) {
 	if err := r.runner.Forget(r.T.Context(), func(string) bool { return false }); err != nil {
 		r.T.Fatal(err)
 	}
@@ -40,8 +40,8 @@ func (r hookRig) expect(t *testing.T, want string) {
 	}
 }
 
-func failedNow(operation uint64, backup string) capability.FailedBackup {
-	return capability.FailedBackup{Operation: operation, Backup: backup, Repository: "main", Ended: time.Now()}
+func failedNow(operation uint64, backup string) operations.FailedBackup {
+	return operations.FailedBackup{Operation: operation, Backup: backup, Repository: "main", Ended: time.Now()}
 }
 
 func TestPostHookHearsOfAFailedBackupOnce(t *testing.T) {

@@ -54,6 +54,8 @@ type homeDisk struct {
 	swapped bool   // aside exists
 	of      uint64 // the operation that replaced the data
 	dirty   bool   // the node cannot start with the current data
+
+	localRestore fsm.Operation // the last restore without a majority
 }
 
 // versionSwitch describes the first change of a node's version.
@@ -170,6 +172,14 @@ func (h *home) Ready(context.Context, fsm.Upgrade) error {
 	h.disk.hookRan = true
 	return nil
 }
+
+// CheckNextProgram passes: a restart runs the binary that has loaded before, since no simulated operator replaces one.
+func (*home) CheckNextProgram(context.Context, uint64, string) (warning string, err error) {
+	return "", nil
+}
+
+// NewProgramAt is zero for the same reason.
+func (*home) NewProgramAt() time.Time { return time.Time{} }
 
 func (h *home) isDead() bool {
 	select {

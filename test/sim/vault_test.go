@@ -349,3 +349,34 @@ func (v *vault) Dirty() (string, bool) {
 	defer d.mu.Unlock()
 	return "database dirty flag set", d.dirty
 }
+
+// MayExpire equals Expired, since all members have the same rule.
+func (v *vault) MayExpire(repository string, list []fsm.Backup, at time.Time) []string {
+	return v.Expired(repository, list, at)
+}
+
+// ReportFailures has nothing to run, since no simulated member has a backup.post_hook.
+func (*vault) ReportFailures(context.Context, []operations.FailedBackup) {}
+
+// BackupPreference prefers no older backup, since a simulated node has no block log to keep.
+func (*vault) BackupPreference() func(older, newest fsm.Backup) bool {
+	return func(fsm.Backup, fsm.Backup) bool { return false }
+}
+
+func (v *vault) RestoreStore() operations.RestoreStore { return v.home.disk }
+
+// KeepSource refuses every source, since a simulated host has no files and reaches no URL.
+func (*homeDisk) KeepSource(_, name, _ string) error { return errors.New("cannot read " + name) }
+
+func (d *homeDisk) SaveLocal(o fsm.Operation) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.localRestore = o
+	return nil
+}
+
+func (d *homeDisk) LoadLocal() (fsm.Operation, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.localRestore, nil
+}

@@ -1,7 +1,6 @@
 package operations
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,23 +8,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
-
-// reportingVault keeps the last list of failures.
-type reportingVault struct {
-	*fakeVault
-	failures []uint64
-}
-
-func (v *reportingVault) ReportFailures(_ context.Context, list []capability.FailedBackup) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.failures = nil
-	for _, f := range list {
-		v.failures = append(v.failures, f.Operation)
-	}
-}
 
 func TestAMemberReportsItsFailedBackups(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -61,11 +44,7 @@ func TestAMemberReportsItsFailedBackups(t *testing.T) {
 					o.Steps[0].Parts = []fsm.Part{{Member: c.member}}
 				}
 				w.s.Operations = append(w.s.Operations, o)
-				v := new(reportingVault)
-				worksTask(t, w, func(a *memberFixture, plain *fakeVault) {
-					v.fakeVault = plain
-					a.backups = v
-				})
+				_, v := worksTask(t, w)
 				advanceTime(time.Second)
 				v.mu.Lock()
 				defer v.mu.Unlock()

@@ -21,6 +21,8 @@ type fakeHome struct {
 	view  UpdaterView
 	sum   string // checksum from the source; "": the source does not answer
 	block func(ctx context.Context, call string, say func(int, string)) error
+
+	refusal error // of CheckNextProgram
 }
 
 // called records the calls of a fake that does not allow concurrent ones.
@@ -73,6 +75,20 @@ func (h *fakeHome) Resolve(_ context.Context, u fsm.Upgrade) (string, error) {
 		return "", errors.New("the source does not answer")
 	}
 	return h.sum, nil
+}
+
+func (h *fakeHome) CheckNextProgram(context.Context, uint64, string) (string, error) {
+	return "", h.refusal
+}
+
+// NewProgramAt is zero: nobody replaces the binary of a version.
+func (*fakeHome) NewProgramAt() time.Time { return time.Time{} }
+
+// SnapshotReason finds none: all versions have one format.
+func (*fakeHome) SnapshotReason(context.Context, string) string { return "" }
+
+func (h *fakeHome) SnapshotBefore(ctx context.Context, _ string) (string, error) {
+	return "", h.do(ctx, "snapshot", nil)
 }
 
 func (h *fakeHome) Stage(ctx context.Context, u fsm.Upgrade, say func(int, string)) (string, error) {
@@ -510,15 +526,18 @@ type snapshotHome struct{ *fakeHome }
 
 func (snapshotHome) SnapshotReason(context.Context, string) string { return "another format" }
 
-func (h snapshotHome) SnapshotBefore(ctx context.Context, _ string) (string, error) {
-	return "", h.do(ctx, "snapshot", nil)
-}
-
 // The operator may have accepted the downtime when the cluster had only one node.
 func TestTheHolderTakesNoSnapshotForASwitchIfThereAreOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").holder("b")
 		w.op.Roll.Downtime = true
 		wantCalls(t, runMember(t, w, func(a *memberFixture) { a.updater = snapshotHome{a.home} }))
+	})
+}
+
+func TestAProgramThatFailsItsCheckStopsNoNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := rollingAt(fsm.KindRestart, fsm.StepRestart, "b")
+		wantCalls(t, runMember(t, w, func(a *memberFixture) { a.home.refusal = errors.New("it does not load") }))
 	})
 }

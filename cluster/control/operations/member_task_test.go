@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/capability"
 )
 
 // fakeVault is a BackupRunner that records its calls and does what the test sets.
@@ -27,6 +28,8 @@ type fakeVault struct {
 	scans    []fsm.Backup
 	unproved map[string]bool // of those, by id
 	forgets  func(needed func(string) bool)
+	failures []uint64      // the operations that were last reported as failed
+	local    fsm.Operation // the last local restore
 }
 
 func newFakeVault() *fakeVault {
@@ -109,6 +112,48 @@ func (v *fakeVault) Forget(ctx context.Context, needed func(string) bool) error 
 }
 func (v *fakeVault) Expired(string, []fsm.Backup, time.Time) []string { return v.expired }
 func (v *fakeVault) Dirty() (string, bool)                            { return v.dirty, v.dirty != "" }
+
+func (v *fakeVault) ReportFailures(_ context.Context, list []FailedBackup) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.failures = nil
+	for _, f := range list {
+		v.failures = append(v.failures, f.Operation)
+	}
+}
+
+// MayExpire equals Expired, since the members' rules agree.
+func (v *fakeVault) MayExpire(string, []fsm.Backup, time.Time) []string { return v.expired }
+
+// BackupPreference prefers no older backup, since the node has no block log to keep.
+func (*fakeVault) BackupPreference() func(older, newest fsm.Backup) bool {
+	return func(fsm.Backup, fsm.Backup) bool { return false }
+}
+
+// LocalSnapshots says that they are turned off.
+func (*fakeVault) LocalSnapshots() capability.Snapshots { return capability.Snapshots{} }
+
+func (v *fakeVault) WriteSnapshot(ctx context.Context) error {
+	return v.do(ctx, "local snapshot", BackupTask{}, nil)
+}
+
+func (v *fakeVault) RestoreStore() RestoreStore { return v }
+
+// KeepSource has nothing to keep, since Fetch reads no source.
+func (*fakeVault) KeepSource(_, _, _ string) error { return nil }
+
+func (v *fakeVault) SaveLocal(o fsm.Operation) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.local = o
+	return nil
+}
+
+func (v *fakeVault) LoadLocal() (fsm.Operation, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.local, nil
+}
 
 var someStored = fsm.Stored{ChainID: strings.Repeat("c1", 32), First: 1, Head: 9, Files: 1, Size: 10, Data: 10, Stored: 5, Manifest: strings.Repeat("e3", 32)}
 

@@ -9,7 +9,6 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
 
 // These have the methods of their interfaces, which no constructor calls.
@@ -19,7 +18,6 @@ type (
 	}
 	updater struct {
 		operations.NodeUpdater
-		capability.Snapshotter
 	}
 )
 
@@ -51,9 +49,8 @@ func TestNewControl(t *testing.T) {
 
 func TestNewOperations(t *testing.T) {
 	for option, remove := range map[string]func(*operations.Config){
-		"":                       func(*operations.Config) {},
-		"Updater.SnapshotBefore": func(c *operations.Config) { c.Updater = struct{ operations.NodeUpdater }{c.Updater} },
-		"BeforeStop":             func(c *operations.Config) { c.BeforeStop = nil },
+		"":           func(*operations.Config) {},
+		"BeforeStop": func(c *operations.Config) { c.BeforeStop = nil },
 	} {
 		c := operations.Config{Node: node{}, Updater: updater{}, BeforeStop: func(context.Context) {}}
 		remove(&c)
