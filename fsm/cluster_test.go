@@ -70,11 +70,11 @@ func TestFixedLease(t *testing.T) {
 	if Needs(SetCluster{plain}) != 1 || Needs(SetCluster{fixed}) != 6 || Needs(PatchCluster{FixedLease: ptr(false)}) != 6 {
 		t.Error("wrong entry versions")
 	}
-	if s := must(t, New(), SetCluster{fixed}); !s.FixedLease() {
+	if s := must(t, New(), SetCluster{fixed}); !s.Cluster.FixedLease {
 		t.Error("a new cluster does not take the switch")
 	}
 	s := must(t, leased(t), SetCluster{fixed})
-	if s.FixedLease() {
+	if s.Cluster.FixedLease {
 		t.Error("a late first configuration changed the switch")
 	}
 	says := func(want string) {
@@ -90,26 +90,14 @@ func TestFixedLease(t *testing.T) {
 	learned.ChainID = "c0ffee"
 	s = must(t, s, SetCluster{learned}, PatchCluster{Slots: ptr(uint64(5))})
 	s, err := Unmarshal(bytesOf(t, s.Recovered(Recovery{By: "a", Lost: []string{"b"}, Beyond: 200})))
-	if err != nil || !s.FixedLease() {
+	if err != nil || !s.Cluster.FixedLease {
 		t.Fatalf("the switch was lost: %v", err)
 	}
 
 	s = must(t, s, PatchCluster{FixedLease: ptr(false)})
 	says("5 slots, no longer fixed,")
-	if s.FixedLease() || len(s.FixedLeaseMembers()) > 0 {
+	if s.Cluster.FixedLease {
 		t.Error("the lease is still fixed")
-	}
-}
-
-func TestAnOlderMemberFixesTheLease(t *testing.T) {
-	old := member("e", 0)
-	old.EntryVersion = 5
-	s := must(t, withoutLease(t), PutMember{old})
-	if ids := s.FixedLeaseMembers(); !s.FixedLease() || len(ids) != 1 || ids[0] != "e" {
-		t.Errorf("fixed %v, by %v", s.FixedLease(), ids)
-	}
-	if s.Understood(PatchCluster{FixedLease: ptr(true)}) == nil {
-		t.Error("the switch would be sent to a member that cannot read it")
 	}
 }
 

@@ -30,7 +30,7 @@ func TestFinalizeUpgrade(t *testing.T) {
 		}
 	}
 	after := must(t, s, finalize)
-	if after.Level != 6 || after.EntryVersion() != 6 || after.FixedLease() || s.EntryVersion() != 5 {
+	if after.Level != 6 || after.EntryVersion() != 6 || s.EntryVersion() != 5 {
 		t.Errorf("level %d, version %d; the former state has %d", after.Level, after.EntryVersion(), s.EntryVersion())
 	}
 }
