@@ -13,7 +13,7 @@ import (
 //
 // If the command is still unanswered after timeout, and the leader's disk hangs, the holder starts an election. timeout
 // may be zero or negative, since each leader gets at least 1.5 times Config.LeaderLease to respond. No election is
-// started while the lease is fixed (fsm.State.FixedLease).
+// started while the lease is fixed (fsm.Cluster.FixedLease).
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, timeout time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {

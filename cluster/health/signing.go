@@ -1,7 +1,6 @@
 package health
 
-// Signing is a member's report on its block signing keys and its gate. It is zero for a witness and for an older
-// release.
+// Signing is a member's report on its block signing keys and its gate. It is zero for a witness.
 type Signing struct {
 	Keys    []SigningKey `json:"k,omitempty"` // its signer's keys, and those the chain requires for our producers
 	More    bool         `json:"m,omitempty"` // Keys is truncated
