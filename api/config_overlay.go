@@ -66,10 +66,8 @@ func (s *Server) checkOverlay(lines string) error {
 	case slices.ContainsFunc(validSettings(lines), isHidden):
 		return conflict(fsm.ErrConfig.Rule, "the overlay has "+redact.Hidden+" in place of a value",
 			"only an admin sees all values; read it again with that role: roundtable config get overlay")
-	case s.cfg.Overlay != nil:
-		return s.cfg.Overlay(lines)
 	}
-	return nil
+	return s.cfg.Overlay(lines)
 }
 
 // overlayDifference returns what a new overlay changes in the present one, and what it drops from the members' own

@@ -40,13 +40,9 @@ func (r *Request) ConfirmDrops(subject string, d difference.Difference) error {
 // because this member may not have applied what another has just stored.
 func (r *Request) CurrentState(ctx context.Context) (*fsm.State, error) {
 	s := r.server
-	c, ok := s.cfg.Cluster.(barrier)
-	if !ok {
-		return s.state(), nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	for c.Barrier(ctx) != nil { // it fails during an election
+	for s.cfg.Cluster.Barrier(ctx) != nil { // it fails during an election
 		if clock.Sleep(ctx, leaderTimeout/20) != nil {
 			return nil, unavailable(wire.CodeNoLeader, "this member cannot learn the current settings from a leader",
 				"nothing was changed; try another member")

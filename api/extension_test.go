@@ -38,6 +38,8 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 		"conflicts with GET /cluster/members/:id": route(get("/cluster/members/a", wire.None, handle)),
 		"conflicts with GET /cluster/backups/:id": route(get("/cluster/backups/:name", wire.Read, handle)),
 
+		"Config.Overlay":         func(c *Config) { c.Overlay = nil },
+		"Config.BeforeRemove":    func(c *Config) { c.Local = func() Local { return Local{} } },
 		"already in use":         func(c *Config) { c.Extensions = []Extension{{Name: "x"}, {Name: "x"}} },
 		"no_holder":              func(c *Config) { c.Extensions = []Extension{alert(wire.AlertNoHolder)} },
 		"roundtable_lease_epoch": func(c *Config) { c.Extensions = []Extension{{Name: "x", Metrics: epoch}} },
@@ -47,7 +49,7 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 		},
 	} {
 		w := newWorld(t)
-		cfg := Config{Self: "a", Cluster: w, Control: w}
+		cfg := Config{Self: "a", Cluster: w, Control: w, Operations: w, Overlay: anyOverlay}
 		change(&cfg)
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -46,6 +47,22 @@ func (w *world) Backup(ctx context.Context, r operations.BackupRequest, key stri
 func (w *world) Restore(ctx context.Context, r operations.RestoreRequest, key string) (uint64, error) {
 	return w.task(ctx, fsm.KindRestore, fsm.Task{Backup: r.Backup, Member: r.Member}, r.Limit, r.Queue, key)
 }
+
+func (w *world) SnapshotRestores() operations.SnapshotRestores { return snapshotRestores{w} }
+
+// snapshotRestores commits every restore. The world always has a majority, so none is local.
+type snapshotRestores struct{ *world }
+
+func (s snapshotRestores) Start(ctx context.Context, r operations.SnapshotRestore, key string) (uint64, error) {
+	return s.task(ctx, fsm.KindRestore, fsm.Task{Given: true, Member: "a", Backup: "given"}, r.Limit, r.Queue, key)
+}
+
+func (snapshotRestores) StartLocal(operations.SnapshotRestore, string) (uint64, error) {
+	return 0, errors.New("a local restore was started although there is a majority")
+}
+
+func (snapshotRestores) Local() fsm.Operation { return fsm.Operation{} }
+func (snapshotRestores) CancelLocal() error   { return fsm.ErrEnded }
 
 func (w *world) Verify(ctx context.Context, r operations.VerifyRequest, key string) (uint64, error) {
 	return w.task(ctx, fsm.KindVerify, fsm.Task{Backup: r.Backup, Member: r.Member, Trial: r.Trial}, r.Limit, r.Queue, key)

@@ -148,12 +148,19 @@ func (w *world) Peers() map[string]health.Peer {
 func (w *world) Leader() (string, string)        { return w.leader, w.leader }
 func (w *world) IsLeader() bool                  { return w.leading }
 func (w *world) Removed() bool                   { return w.removed }
-func (w *world) LeaseReason() string             { return w.reason }
 func (w *world) OperationReason(uint64) string   { return w.waiting }
 func (w *world) PlanReason(string) string        { return w.waiting }
 func (w *world) Doubled() uint64                 { return w.doubled }
 func (w *world) Marks(chain.Slot) string         { return w.marks }
 func (w *world) Owner(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
+
+func (w *world) LeaseDecision() (string, control.LeaseCause) { return w.reason, control.LeaseOther }
+
+// Barrier returns at once, since the world has one state, which is always current.
+func (*world) Barrier(context.Context) error { return nil }
+
+// anyOverlay is the Config.Overlay of a cluster whose nodes accept all lines.
+func anyOverlay(string) error { return nil }
 
 func (w *world) Candidates() []control.Candidate {
 	w.mu.Lock()
@@ -208,6 +215,7 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 	t.Helper()
 	cfg := Config{
 		Self: "a", Version: "v1.2.3", Sandbox: true, Cluster: w, Control: w, Operations: w, Now: func() time.Time { return now },
+		Overlay: anyOverlay, BeforeRemove: func(context.Context, string) {}, // no member has a finalizer key
 		MinSlots: func(heartbeat time.Duration) int { return int(heartbeat / (100 * time.Millisecond)) },
 		Local: func() Local {
 			return Local{

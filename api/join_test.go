@@ -96,7 +96,7 @@ func (e *tlsCluster) serve(t *testing.T, dir, id string) {
 		return "", false
 	})}
 	s, err := New(Config{Self: id, Cluster: e.world, Control: e.world, Operations: e.world, Now: func() time.Time { return now },
-		Client: client, CAs: e.keys[id].CAs, Authority: e.keys[id]})
+		Overlay: anyOverlay, Client: client, CAs: e.keys[id].CAs, Authority: e.keys[id]})
 	if err != nil {
 		t.Fatal(err)
 	}

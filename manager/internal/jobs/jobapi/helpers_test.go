@@ -81,6 +81,7 @@ func newWorld(t *testing.T) *world {
 			cfg.Check = func(context.Context, fsm.JobSpec) error { return w.checkErr }
 		}
 		conf := api.Config{Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: w}}
+		conf.Overlay = func(string) error { return errors.ErrUnsupported }
 		conf.Extensions = []api.Extension{{Name: "jobs", Routes: Routes(conf, cfg)}}
 		var err error
 		if m.server, err = api.New(conf); err != nil {
@@ -206,6 +207,14 @@ func (m *member) View() (*fsm.State, <-chan struct{}) {
 func (m *member) Change(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	m.set(func() { m.stale = nil })
 	return m.propose(ctx, c, key)
+}
+
+// Barrier brings a member that lags up to date.
+func (m *member) Barrier(context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stale = nil
+	return nil
 }
 
 func (m *member) Leader() (id, addr string) {

@@ -76,6 +76,7 @@ func TestRoutes(t *testing.T) {
 	for id, local := range map[string]func() wire.Reader{"m1": nil, "r1": running(1), "r2": running(2), "r4": nil} {
 		m := fakeMember{state: state}
 		conf := api.Config{Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: n}}
+		conf.Overlay = func(string) error { return errors.ErrUnsupported }
 		conf.Extensions = []api.Extension{Extension(conf, local)}
 		var err error
 		if n.servers[id], err = api.New(conf); err != nil {
