@@ -174,9 +174,14 @@ func TestResumeGivesUpNoFinalBlock(t *testing.T) {
 			})
 		}
 		group := controltest.NewGroup(w.state, w.Peers())
-		w.handoff = control.NewManager(control.Config{
-			Record: w.state.Members["b"], Cluster: group, Now: func() time.Time { return later },
-		}).Handoff
+		manager, err := control.NewManager(control.Config{
+			Record: w.state.Members["w"], Cluster: group, Now: func() time.Time { return later }, MinSlots: 4,
+			Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.handoff = manager.Handoff
 		group.Before = func(c fsm.Command) error {
 			if _, ok := c.(fsm.StartOperation); !ok || want != http.StatusCreated {
 				t.Errorf("with its head at slot %d, it proposed %+v", head, c)

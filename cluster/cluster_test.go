@@ -113,9 +113,26 @@ func testLog(_ testing.TB, id string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})).With("me", id)
 }
 
+// openWithStandIns is Open for a member without a manager. It fills in the required options that the test left out.
+func openWithStandIns(ctx context.Context, cfg Config) (*Cluster, error) {
+	if cfg.Incarnation == "" {
+		cfg.Incarnation = fmt.Sprintf("%032x", time.Now().UnixNano())
+	}
+	if cfg.Admit == nil {
+		cfg.Admit = func(c fsm.Command) (fsm.Command, error) { return c, nil }
+	}
+	if cfg.Founded == nil {
+		cfg.Founded = func() error { return nil }
+	}
+	if cfg.OnFatal == nil {
+		cfg.OnFatal = func(err error) { panic(err) }
+	}
+	return Open(ctx, cfg)
+}
+
 func (g *group) start(cfg Config) *Cluster {
 	g.t.Helper()
-	c, err := Open(context.Background(), cfg)
+	c, err := openWithStandIns(context.Background(), cfg)
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -310,7 +327,7 @@ func TestRefusedConfigurations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := Config{ID: "m1", Dir: t.TempDir(), RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0"}
 			tc.change(&cfg)
-			c, err := Open(context.Background(), cfg)
+			c, err := openWithStandIns(context.Background(), cfg)
 			if err == nil {
 				_ = c.Close(context.Background())
 				t.Fatal("opened")

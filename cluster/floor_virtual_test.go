@@ -92,7 +92,12 @@ func onFrozenLog(t *testing.T, version int, edit func(*oldCluster), check func(*
 			edit(o)
 		}
 		record := fsm.Member{ID: "m1", Incarnation: strings.Repeat("9", 32), Witness: true, EntryVersion: fsm.EntryVersion}
-		m := control.NewManager(control.Config{Record: record, Cluster: o, OnFatal: o.exit})
+		m, err := control.NewManager(control.Config{
+			Record: record, Cluster: o, OnFatal: o.exit, Jumped: func() bool { return false }, MinSlots: 1,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()

@@ -77,7 +77,7 @@ func TestAFounderRecognizesAJoinAddressInAnySpelling(t *testing.T) {
 // TestAManagerFoundDuringStartupIsSaved: gossip listens before trackAddresses runs, and may already know a manager.
 func TestAManagerFoundDuringStartupIsSaved(t *testing.T) {
 	cfg := Config{ID: "m1", Dir: t.TempDir(), Found: true, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0"}
-	c, err := Open(t.Context(), cfg)
+	c, err := openWithStandIns(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,7 +57,7 @@ func TestFoundingOnce(t *testing.T) {
 		if err := MayStart(dir, false, nil); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "manager.join") {
 			t.Fatalf("%s: %v", when, err)
 		}
-		if c, err := Open(t.Context(), cfg); !errors.As(err, &refusal) {
+		if c, err := openWithStandIns(t.Context(), cfg); !errors.As(err, &refusal) {
 			t.Fatalf("%s: opened %v: %v", when, c, err)
 		}
 	}
@@ -66,7 +66,7 @@ func TestFoundingOnce(t *testing.T) {
 		if err := MayStart(dir, cfg.Found, nil); err != nil {
 			t.Fatalf("%s: %v", when, err)
 		}
-		c, err := Open(t.Context(), cfg)
+		c, err := openWithStandIns(t.Context(), cfg)
 		if err != nil {
 			t.Fatalf("%s: %v", when, err)
 		}
@@ -111,7 +111,7 @@ func TestFoundingInterrupted(t *testing.T) {
 				t.Fatal(err)
 			}
 			founded := 0
-			c, err := Open(t.Context(), Config{
+			c, err := openWithStandIns(t.Context(), Config{
 				ID: "m1", Stores: stores, Join: join, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0",
 				Found: true, Founded: func() error { founded++; return nil },
 			})
@@ -125,7 +125,7 @@ func TestFoundingInterrupted(t *testing.T) {
 			if err := c.Close(context.Background()); err != nil {
 				t.Error(err)
 			}
-			if c, err = Open(t.Context(), Config{ID: "m1", Stores: stores, Join: join, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0"}); err != nil {
+			if c, err = openWithStandIns(t.Context(), Config{ID: "m1", Stores: stores, Join: join, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0"}); err != nil {
 				t.Fatalf("%s: again: %v", name, err)
 			}
 			eventually(t, name+": it leads again", c.IsLeader)
@@ -154,7 +154,7 @@ func TestAJoiningFounderDoesNotFoundItsGroupAgain(t *testing.T) {
 		ID: "m1", Stores: MemoryStores(), Join: []string{"127.0.0.1:1"}, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0",
 		Found: true, Founded: func() error { return errors.New("the process has stopped") },
 	}
-	c, err := Open(t.Context(), cfg)
+	c, err := openWithStandIns(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestAJoiningFounderDoesNotFoundItsGroupAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg.Founded = nil
-	c, err = Open(t.Context(), cfg)
+	c, err = openWithStandIns(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

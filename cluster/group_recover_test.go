@@ -81,7 +81,7 @@ var errStop = errors.New("stop")
 
 // openFolder opens a member on a folder, on loopback.
 func openFolder(dir string) (*Cluster, error) {
-	return Open(context.Background(), Config{ID: "m3", Dir: dir, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", Incarnation: incarnation(33)})
+	return openWithStandIns(context.Background(), Config{ID: "m3", Dir: dir, RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", Incarnation: incarnation(33)})
 }
 
 // TestRecoverInterrupted stops a recovery before each of its steps, and within raft's own. A manager refuses to start on

@@ -167,7 +167,7 @@ type machine struct {
 func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 	t.Helper()
 	m := &machine{group: g, gate: newSigner(), node: newNodeos(), slot: 103}
-	m.Manager = NewManager(Config{
+	m.Manager = newManager(Config{
 		Record: fsm.Member{ID: id, Incarnation: incarnation, EntryVersion: fsm.EntryVersion}, Cluster: g, Node: m.node, Gate: m.gate,
 		Now: func() time.Time { return time.UnixMilli(m.slot.UnixMilli()).Add(m.offset) },
 	})

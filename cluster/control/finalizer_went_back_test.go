@@ -42,7 +42,7 @@ func (c *imagedCluster) start(ids ...string) {
 		if id != "c" {
 			conf.Node = c.node
 		}
-		m := &timelineController{Manager: NewManager(conf), recordedVote: func(string) chain.Slot { return c.recorded }}
+		m := &timelineController{Manager: newManager(conf), recordedVote: func(string) chain.Slot { return c.recorded }}
 		m.save = func(record []byte) error {
 			if c.full {
 				return syscall.ENOSPC
@@ -205,7 +205,7 @@ func TestAHostThatStartsAwaitsAFinalBlock(t *testing.T) {
 		{"only the manager has restarted", 100, 10, 90, true},
 		{"only the node has restarted", 10, 100, 90, true},
 	} {
-		m := NewManager(Config{})
+		m := newManager(Config{})
 		m.started = test.manager
 		n := NodeView{Finalizers: []string{"key"}, Started: time.UnixMilli(test.node.UnixMilli()), FinalSlot: test.final}
 		if got := m.finality(n).MayTakeVote(); got != test.want {

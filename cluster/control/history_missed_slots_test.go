@@ -76,7 +76,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 				arrive("carol", first+13, -60)
 			}
 			var out bytes.Buffer
-			m := NewManager(Config{
+			m := newManager(Config{
 				Record: fsm.Member{ID: "b", Incarnation: "now"}, Node: node, Gate: c.gate,
 				Log: slog.New(slog.NewTextHandler(&out, nil)),
 			})

@@ -67,7 +67,7 @@ func TestForked(t *testing.T) {
 		"behind, and nodeos says so": {NodeView{Head: old, ForkedAt: testNow}, true},
 		"only nodeos says so":        {NodeView{Head: s.Final, ForkedAt: testNow}, false},
 	} {
-		m := NewManager(Config{Now: func() time.Time { return testNow }})
+		m := newManager(Config{Now: func() time.Time { return testNow }})
 		m.Saw(other, "us") // replaced by the next one
 		m.Saw(c.node.Head, "us")
 		if m.forked(s, c.node) != c.forked {

@@ -398,7 +398,7 @@ func TestTheGraceIsCountedFromTheBarrier(t *testing.T) {
 			}
 			return nil
 		}
-		m := NewManager(Config{Record: fsm.Member{ID: "b", Incarnation: incB}, Cluster: g, Node: newNodeos(), Gate: newSigner()})
+		m := newManager(Config{Record: fsm.Member{ID: "b", Incarnation: incB}, Cluster: g, Node: newNodeos(), Gate: newSigner()})
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		done := make(chan struct{})

@@ -30,6 +30,10 @@ func homeOfSurvivor(t *testing.T, reader bool) string {
 	writeFile(t, filepath.Join(home, "config.toml"), config)
 	c, err := cluster.Open(t.Context(), cluster.Config{
 		ID: "m1", Dir: filepath.Join(home, "raft"), RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", Found: true,
+		Incarnation: strings.Repeat("1", 32),
+		Admit:       func(c fsm.Command) (fsm.Command, error) { return c, nil },
+		Founded:     func() error { return nil },
+		OnFatal:     func(err error) { t.Errorf("fatal: %v", err) },
 	})
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

@@ -15,7 +15,7 @@ var _ = register(
 		name: "regression: the manager's cluster does not insist", guard: plantedRegression,
 		file: "manager/manager.go",
 		edits: []string{
-			"wiring.SetCluster(m.control, m.cluster)", "wiring.SetCluster(m.control, onlyProposing{m.cluster})",
+			"m.control.SetCluster(m.cluster)", "m.control.SetCluster(onlyProposing{m.cluster})",
 			"type manager struct {", `type onlyProposing struct{ *cluster.Cluster }
 
 func (c onlyProposing) Insist(ctx context.Context, cmd fsm.Command, _ time.Duration) error {

@@ -16,7 +16,6 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/jobs/runner"
 	jobschedule "roundtable/internal/feature/jobs/schedule"
-	"roundtable/internal/feature/wiring"
 )
 
 // life is one run of a member's processes: the manager's, and its node's (PR_SET_PDEATHSIG).
@@ -77,7 +76,7 @@ func (w *world) start(m *member) error {
 		ops.Gate = nil
 	}
 	var err error
-	if m.manager, err = wiring.NewControl(conf); err != nil {
+	if m.manager, err = control.NewManager(conf); err != nil {
 		return err
 	}
 	frozen, admit := m.frozen, m.manager.Admit
@@ -92,15 +91,15 @@ func (w *world) start(m *member) error {
 	if !m.witness {
 		m.homeNow.boot()
 	}
-	if m.cluster, err = wiring.OpenCluster(context.Background(), c); err != nil {
+	if m.cluster, err = cluster.Open(context.Background(), c); err != nil {
 		return err
 	}
 	replicated := group{m.cluster, m.process, m.id, w.history}
-	wiring.SetCluster(m.manager, replicated)
+	m.manager.SetCluster(replicated)
 	ops.Cluster, ops.Lease, ops.Hold = replicated, m.manager, conf.Hold
 	lease := m.manager
 	ops.BeforeStop = func(ctx context.Context) { lease.PassKey(ctx, m.id) }
-	if m.operations, err = wiring.NewOperations(ops); err != nil {
+	if m.operations, err = operations.New(ops); err != nil {
 		return err
 	}
 	m.config.Join = nil // from the second start on it knows the others, as from the file in a real folder

@@ -116,11 +116,16 @@ func mustSet(t *testing.T, g *group, c fsm.Command) error {
 func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 	t.Helper()
 	node := &nodeos{view: control.NodeView{State: "running", Run: 1, Healthy: true, Paused: true, PausedKnown: true}}
-	m := &machine{group: g, node: node, Coordinator: New(Config{ID: id, Incarnation: incarnation, Cluster: g, Node: node, Gate: signer{node}, Now: func() time.Time { return testNow }})}
-	m.manager = &leaseSpy{Manager: control.NewManager(control.Config{
+	m := &machine{group: g, node: node, Coordinator: newCoordinator(Config{ID: id, Incarnation: incarnation, Cluster: g, Node: node, Gate: signer{node}, Now: func() time.Time { return testNow }})}
+	manager, err := control.NewManager(control.Config{
 		Record: fsm.Member{ID: id, Incarnation: incarnation, EntryVersion: fsm.EntryVersion}, Cluster: g, Node: node, Gate: signer{node},
-		Now: func() time.Time { return m.now() },
-	})}
+		Now: func() time.Time { return m.now() }, MinSlots: fsm.DefaultSlots,
+		Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.manager = &leaseSpy{Manager: manager}
 	m.lease = m.manager
 	return m
 }

@@ -1,0 +1,29 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"roundtable/fsm"
+)
+
+func TestOpenRequiresTheOptionsOfItsRules(t *testing.T) {
+	for option, remove := range map[string]func(*Config){
+		"Admit":       func(c *Config) { c.Admit = nil },
+		"Incarnation": func(c *Config) { c.Incarnation = "" },
+		"Founded":     func(c *Config) { c.Founded = nil },
+		"OnFatal":     func(c *Config) { c.OnFatal = nil },
+	} {
+		c := Config{
+			Incarnation: "1", Found: true, Founded: func() error { return nil }, OnFatal: func(error) {},
+			Admit: func(c fsm.Command) (fsm.Command, error) { return c, nil },
+		}
+		if err := c.validate(); err != nil {
+			t.Fatal(err)
+		}
+		remove(&c)
+		if _, err := Open(t.Context(), c); err == nil || !strings.Contains(err.Error(), "Config."+option+" is required") {
+			t.Errorf("without %s: got %v, want an error that names it", option, err)
+		}
+	}
+}
