@@ -18,7 +18,6 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/capability"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -48,7 +47,7 @@ type backups struct {
 	log            *slog.Logger
 
 	collecting sync.Mutex // acquired before mu
-	local      notify.Value[capability.Snapshots]
+	local      notify.Value[operations.Snapshots]
 	reported   reportedBackups
 
 	mu      sync.Mutex

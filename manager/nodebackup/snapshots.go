@@ -14,11 +14,11 @@ import (
 
 	"roundtable/chain"
 	"roundtable/clock"
+	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/capability"
 	"roundtable/internal/lib/hang"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -102,7 +102,7 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 	}
 	view, _ := b.node.Monitor.View()
 	writeTime := max(request.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
-	state := capability.Snapshots{
+	state := operations.Snapshots{
 		Every: b.cfg().SnapshotInterval(writeTime), Chosen: b.cfg().SnapshotIntervalIsSet(),
 		Takes: writeTime, Pending: slices.ContainsFunc(c.Leftovers, b.mayStillFinish),
 		AcceptDowntime: b.cfg().Node.SnapshotAcceptDowntime,

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"os"
 
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/capability"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
@@ -27,7 +27,7 @@ func (b *backups) makeRoomForSnapshot() error {
 
 // roomProblem returns why the next local snapshot will not fit, or "". It checks in advance, so that the operator has a
 // whole interval to act. The caller holds b.collecting.
-func (b *backups) roomProblem(state capability.Snapshots) string {
+func (b *backups) roomProblem(state operations.Snapshots) string {
 	var err error
 	switch {
 	case state.Every == 0 || state.Pending || state.Up.IsZero():

@@ -10,7 +10,6 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/internal/antelope/profile"
-	"roundtable/internal/feature/capability"
 )
 
 // slowNode adds the durations of a profile to a member's node, with the default settings.
@@ -143,10 +142,10 @@ func (v slowVault) Snapshot(ctx context.Context, _ operations.BackupTask, _ func
 
 func (v slowVault) WriteSnapshot(ctx context.Context) error { return v.slow.write(ctx, true) }
 
-func (v slowVault) LocalSnapshots() (s capability.Snapshots) {
+func (v slowVault) LocalSnapshots() (s operations.Snapshots) {
 	n := v.slow
 	n.update(func() {
-		s = capability.Snapshots{Every: snapshotEvery, Newest: n.snapshot, Up: n.up, Takes: n.profile.Write}
+		s = operations.Snapshots{Every: snapshotEvery, Newest: n.snapshot, Up: n.up, Takes: n.profile.Write}
 	})
 	return s
 }
@@ -155,5 +154,5 @@ var snapshotEvery = config.Default().SnapshotInterval(profile.Mainnet.Write)
 
 // Without a profile, members take no local snapshots.
 
-func (*vault) LocalSnapshots() capability.Snapshots { return capability.Snapshots{} }
+func (*vault) LocalSnapshots() operations.Snapshots { return operations.Snapshots{} }
 func (*vault) WriteSnapshot(context.Context) error  { return errors.ErrUnsupported }

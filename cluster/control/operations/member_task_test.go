@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
 
 // fakeVault is a BackupRunner that records its calls and does what the test sets.
@@ -131,7 +130,7 @@ func (*fakeVault) BackupPreference() func(older, newest fsm.Backup) bool {
 }
 
 // LocalSnapshots says that they are turned off.
-func (*fakeVault) LocalSnapshots() capability.Snapshots { return capability.Snapshots{} }
+func (*fakeVault) LocalSnapshots() Snapshots { return Snapshots{} }
 
 func (v *fakeVault) WriteSnapshot(ctx context.Context) error {
 	return v.do(ctx, "local snapshot", BackupTask{}, nil)

@@ -6,11 +6,10 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
 
 func TestPlanSnapshot(t *testing.T) {
-	type own = capability.Snapshots
+	type own = Snapshots
 	wait, now := snapshotPlan{}, snapshotPlan{now: true}
 	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}

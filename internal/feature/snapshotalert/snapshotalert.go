@@ -7,15 +7,15 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
 
 // Member is what a member knows about its own snapshots.
 type Member struct {
 	ID        string
-	Snapshots capability.Snapshots
+	Snapshots operations.Snapshots
 	Waits     string // why the due snapshot is postponed
 	Backup    config.Backup
 }

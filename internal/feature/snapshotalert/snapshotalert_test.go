@@ -7,8 +7,8 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/feature/capability"
 )
 
 func TestLackOfRoomWarnsAtOnce(t *testing.T) {
@@ -22,7 +22,7 @@ func TestLackOfRoomWarnsAtOnce(t *testing.T) {
 		{day, time.Hour, noRoom, true}, {day, 3 * day, noRoom, true},
 		{day, day + time.Hour, "", false}, {0, time.Hour, noRoom, false},
 	} {
-		m := Member{ID: "a", Snapshots: capability.Snapshots{Every: c.every, Newest: now.Add(-c.age), Problem: c.problem}}
+		m := Member{ID: "a", Snapshots: operations.Snapshots{Every: c.every, Newest: now.Add(-c.age), Problem: c.problem}}
 		read := func() *status.Snapshot { return &status.Snapshot{Now: now, Self: "a", State: fsm.New()} }
 		e, err := status.NewEvaluator(read, status.Rule{Check: m.Check})
 		if err != nil {
