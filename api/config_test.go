@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
@@ -33,7 +34,7 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 		}
 		w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Config: "c1", Offers: "x", Auto: true, Overlaid: revision}})
 		roll := fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}
-		if _, err := w.roll(context.Background(), fsm.KindRollout, roll, 0, 0, ""); err != nil {
+		if _, err := w.roll(context.Background(), fsm.KindRollout, roll, operations.Terms{}); err != nil {
 			t.Fatal(err)
 		}
 		end(w)

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
@@ -65,7 +66,7 @@ func TestExtensionRoutesGetTheCommonChecks(t *testing.T) {
 			return Response{}, err
 		}
 		return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-			id, err := w.roll(ctx, fsm.KindRestart, fsm.Roll{}, 0, 0, key)
+			id, err := w.roll(ctx, fsm.KindRestart, fsm.Roll{}, operations.Terms{Key: key})
 			if body.Rolling {
 				w.finish(t, fsm.Failed, "broken")
 			}

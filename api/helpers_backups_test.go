@@ -15,8 +15,13 @@ import (
 
 var chainID = strings.Repeat("c", 64)
 
-// task starts a backup operation like the coordinator, and records its parameters.
-func (w *world) task(ctx context.Context, kind string, t fsm.Task, limit, queue time.Duration, key string) (uint64, error) {
+// StartTask starts a backup operation like the coordinator, and records its parameters.
+func (w *world) StartTask(ctx context.Context, kind string, t fsm.Task, terms operations.Terms) (uint64, error) {
+	if kind == fsm.KindBackup && w.unfitFor != "" {
+		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule,
+			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "see: roundtable status"}
+	}
+	limit, queue, key := terms.Limit, terms.Queue, terms.Key
 	w.calls.Lock()
 	w.calls.limit, w.calls.queue = limit, queue
 	w.calls.Unlock()
@@ -35,26 +40,13 @@ func (w *world) task(ctx context.Context, kind string, t fsm.Task, limit, queue 
 	return w.Change(ctx, fsm.StartOperation{Name: kind, Task: &t, Queue: queue > 0, Deadline: deadline.UnixMilli()}, key)
 }
 
-func (w *world) Backup(ctx context.Context, r operations.BackupRequest, key string) (uint64, error) {
-	if w.unfitFor != "" {
-		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule,
-			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "see: roundtable status"}
-	}
-	return w.task(ctx, fsm.KindBackup, fsm.Task{Copies: r.Copies, Member: r.Member, Repository: r.Repository,
-		Keep: r.Keep.Milliseconds()}, r.Limit, r.Queue, key)
-}
-
-func (w *world) Restore(ctx context.Context, r operations.RestoreRequest, key string) (uint64, error) {
-	return w.task(ctx, fsm.KindRestore, fsm.Task{Backup: r.Backup, Member: r.Member}, r.Limit, r.Queue, key)
-}
-
 func (w *world) SnapshotRestores() operations.SnapshotRestores { return snapshotRestores{w} }
 
 // snapshotRestores commits every restore. The world always has a majority, so none is local.
 type snapshotRestores struct{ *world }
 
-func (s snapshotRestores) Start(ctx context.Context, r operations.SnapshotRestore, key string) (uint64, error) {
-	return s.task(ctx, fsm.KindRestore, fsm.Task{Given: true, Member: "a", Backup: "given"}, r.Limit, r.Queue, key)
+func (s snapshotRestores) Start(ctx context.Context, r operations.SnapshotRestore) (uint64, error) {
+	return s.StartTask(ctx, fsm.KindRestore, fsm.Task{Given: true, Member: "a", Backup: "given"}, r.Terms)
 }
 
 func (snapshotRestores) StartLocal(operations.SnapshotRestore, string) (uint64, error) {
@@ -63,18 +55,6 @@ func (snapshotRestores) StartLocal(operations.SnapshotRestore, string) (uint64, 
 
 func (snapshotRestores) Local() fsm.Operation { return fsm.Operation{} }
 func (snapshotRestores) CancelLocal() error   { return fsm.ErrEnded }
-
-func (w *world) Verify(ctx context.Context, r operations.VerifyRequest, key string) (uint64, error) {
-	return w.task(ctx, fsm.KindVerify, fsm.Task{Backup: r.Backup, Member: r.Member, Trial: r.Trial}, r.Limit, r.Queue, key)
-}
-
-func (w *world) Sweep(ctx context.Context, r operations.SweepRequest, key string) (uint64, error) {
-	return w.task(ctx, fsm.KindSweep, fsm.Task{Repository: r.Repository, Member: r.Member, Unknown: r.Unknown}, r.Limit, r.Queue, key)
-}
-
-func (w *world) Scan(ctx context.Context, r operations.ScanRequest, key string) (uint64, error) {
-	return w.task(ctx, fsm.KindScan, fsm.Task{Repository: r.Repository, Member: r.Member}, r.Limit, r.Queue, key)
-}
 
 func (w *world) PutPlan(ctx context.Context, p fsm.Plan, key string) (uint64, error) {
 	if p.Blocks != 0 {
@@ -119,7 +99,7 @@ func stored() *fsm.Stored {
 // backUp makes a backup of a kind in a repository, on b, and returns its id.
 func (w *world) backUp(t testing.TB, copies, repository string) string {
 	t.Helper()
-	if _, err := w.Backup(t.Context(), operations.BackupRequest{Copies: copies, Repository: repository}, ""); err != nil {
+	if _, err := w.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: copies, Repository: repository}, operations.Terms{}); err != nil {
 		t.Fatal(err)
 	}
 	return w.completeBackup(t)

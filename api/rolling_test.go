@@ -15,6 +15,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
@@ -317,7 +318,7 @@ func TestProgressEventsAreThrottledWithinAStep(t *testing.T) {
 		client := serve(t, w.server(t))
 		stream := subscribe(t, client, "/cluster/events")
 		stream.want("lease", nil)
-		if _, err := w.roll(context.Background(), fsm.KindRestart, fsm.Roll{}, 0, 0, ""); err != nil {
+		if _, err := w.roll(context.Background(), fsm.KindRestart, fsm.Roll{}, operations.Terms{}); err != nil {
 			t.Fatal(err)
 		}
 		var o wire.Operation
@@ -357,7 +358,7 @@ func TestOperationMetricsExcludeWaiting(t *testing.T) {
 	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 0`, `roundtable_operation_age_seconds{kind="upgrade"} 0`,
 		`roundtable_operations_total{kind="rollout",outcome="expired"} 0`,
 		`roundtable_member_node_info{id="b",version="v1.2.2"} 1`, `roundtable_member_config_waits{id="b"} 0`)
-	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, 0, 0, ""); err != nil {
+	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, operations.Terms{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepStage, "a", "b", "c")
@@ -459,7 +460,7 @@ func TestConfigAlertsOnlyWhenActionIsNeeded(t *testing.T) {
 			t.Errorf("%+v: %q", tc.runs, got)
 		}
 	}
-	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}, 0, 0, ""); err != nil {
+	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}, operations.Terms{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepRestart, "b")

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/feature/downtime"
 )
 
 func TestCtrlCEndsTheQuestionAboutDowntime(t *testing.T) {
 	f := newFakeAPI(t)
 	f.answer("POST /cluster/restart", http.StatusConflict,
-		wire.ErrorBody{Error: &wire.Error{Code: downtime.ErrUnconfirmed.Rule, Message: "no node can cover for m1"}})
+		wire.ErrorBody{Error: &wire.Error{Code: operations.ErrDowntime.Rule, Message: "no node can cover for m1"}})
 	tty := newTerminal(t, 24, 80)
 	ended := make(chan int, 1)
 	go func() {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/node"
 )
@@ -33,7 +32,7 @@ func TestOnlyARestartThatTookPlaceCounts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, "b", "alice")
 			requests := 0
-			w.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
+			w.Restart = func(context.Context, string) (uint64, error) {
 				requests++
 				if requests > 1 || tc.restarts {
 					w.up = w.now
@@ -64,7 +63,7 @@ func TestRefusedRestartsBackOff(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "b", "alice")
 	var minutes []int
-	w.Restart = func(context.Context, operations.RestartRequest, string) (uint64, error) {
+	w.Restart = func(context.Context, string) (uint64, error) {
 		minutes = append(minutes, int(w.now.Sub(start).Minutes()))
 		return 0, errors.New("there is no leader")
 	}

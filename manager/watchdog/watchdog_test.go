@@ -11,7 +11,6 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/node"
@@ -52,8 +51,8 @@ func newWorld(t *testing.T, holder string, schedule ...string) *world {
 		Handoff: func(_ context.Context, to, when, _ string) (uint64, error) {
 			return 0, w.did("handoff to " + to + " " + when)
 		},
-		Restart: func(_ context.Context, r operations.RestartRequest, _ string) (uint64, error) {
-			return 0, w.did("restart " + r.Member)
+		Restart: func(_ context.Context, member string) (uint64, error) {
+			return 0, w.did("restart " + member)
 		},
 		Reclaims: []Reclaim{func(dir string) (string, error) {
 			if len(w.kept) == 0 {

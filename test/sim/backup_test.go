@@ -55,11 +55,11 @@ func (w *world) catalogued() error {
 	return errs
 }
 
-func (w *world) backup(r operations.BackupRequest) (uint64, error) {
-	if r.Copies == "" {
-		r.Copies = fsm.CopiesData
+func (w *world) backup(t fsm.Task) (uint64, error) {
+	if t.Copies == "" {
+		t.Copies = fsm.CopiesData
 	}
-	return w.someone().operations.Backup(context.Background(), r, "")
+	return w.someone().operations.StartTask(context.Background(), fsm.KindBackup, t, operations.Terms{})
 }
 
 // done waits for an operation, which must succeed, and returns it.
@@ -82,7 +82,7 @@ func TestBackupAndBack(t *testing.T) {
 		holder := w.who("holder").id
 		var ids []string
 		for _, copies := range []string{fsm.CopiesData, fsm.CopiesSnapshot} {
-			o, err := w.done(w.backup(operations.BackupRequest{Copies: copies}))
+			o, err := w.done(w.backup(fsm.Task{Copies: copies}))
 			if err != nil {
 				return err
 			}
@@ -92,17 +92,17 @@ func TestBackupAndBack(t *testing.T) {
 			ids = append(ids, o.Task.Backup)
 		}
 		m := w.someone().operations
-		if _, err := w.done(m.Verify(context.Background(), operations.VerifyRequest{Backup: ids[0]}, "")); err != nil {
+		if _, err := w.done(m.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: ids[0]}, operations.Terms{})); err != nil {
 			return err
 		}
 		member := w.who("standby")
-		if _, err := w.done(m.Restore(context.Background(), operations.RestoreRequest{Backup: ids[0], Member: member.id}, "")); err != nil {
+		if _, err := w.done(m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: member.id}, operations.Terms{})); err != nil {
 			return err
 		}
 		if member.home.data != ids[0] || member.home.swapped || len(member.home.fetched) != 0 {
 			return fmt.Errorf("%s runs with %q: %+v", member.id, member.home.data, member.home)
 		}
-		_, err := m.Restore(context.Background(), operations.RestoreRequest{Backup: ids[0], Member: holder}, "")
+		_, err := m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: holder}, operations.Terms{})
 		if !errors.Is(err, operations.ErrBackupRefused) {
 			return fmt.Errorf("the restore of the holder's node: %w", err)
 		}
@@ -126,7 +126,7 @@ func TestBackupAndBack(t *testing.T) {
 // TestADirtyNodeIsRestored automatically, once.
 func TestADirtyNodeIsRestored(t *testing.T) {
 	playBackups(t, 32, func(w *world) error {
-		o, err := w.done(w.backup(operations.BackupRequest{}))
+		o, err := w.done(w.backup(fsm.Task{}))
 		if err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func TestADirtyNodeIsRestored(t *testing.T) {
 // TestAllNodesAreDirty: if no node can produce, all are restored, one after the other.
 func TestAllNodesAreDirty(t *testing.T) {
 	playBackups(t, 33, func(w *world) error {
-		if _, err := w.done(w.backup(operations.BackupRequest{})); err != nil {
+		if _, err := w.done(w.backup(fsm.Task{})); err != nil {
 			return err
 		}
 		for _, m := range w.members {
@@ -188,7 +188,7 @@ func TestBackupsAtEveryMoment(t *testing.T) {
 		return list
 	}
 	made := func(w *world) (string, error) {
-		o, err := w.done(w.backup(operations.BackupRequest{}))
+		o, err := w.done(w.backup(fsm.Task{}))
 		if err != nil {
 			return "", err
 		}
@@ -199,18 +199,18 @@ func TestBackupsAtEveryMoment(t *testing.T) {
 		moments []string
 		begin   func(w *world, backup string) (uint64, error)
 	}{
-		{"data", moments(fsm.StepPrepare, fsm.StepCopy, fsm.StepStore), func(w *world, _ string) (uint64, error) { return w.backup(operations.BackupRequest{}) }},
+		{"data", moments(fsm.StepPrepare, fsm.StepCopy, fsm.StepStore), func(w *world, _ string) (uint64, error) { return w.backup(fsm.Task{}) }},
 		{"chain snapshot", moments(fsm.StepSnapshot, fsm.StepStore), func(w *world, _ string) (uint64, error) {
-			return w.backup(operations.BackupRequest{Copies: fsm.CopiesSnapshot})
+			return w.backup(fsm.Task{Copies: fsm.CopiesSnapshot})
 		}},
 		{"restore", moments(fsm.StepFetch, fsm.StepReplace), func(w *world, backup string) (uint64, error) {
-			return w.someone().operations.Restore(context.Background(), operations.RestoreRequest{Backup: backup, Member: w.who("other").id}, "")
+			return w.someone().operations.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: backup, Member: w.who("other").id}, operations.Terms{})
 		}},
 		{"verify", moments(fsm.StepCheck), func(w *world, backup string) (uint64, error) {
-			return w.someone().operations.Verify(context.Background(), operations.VerifyRequest{Backup: backup}, "")
+			return w.someone().operations.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: backup}, operations.Terms{})
 		}},
 		{"sweep", moments(fsm.StepSweep), func(w *world, _ string) (uint64, error) {
-			return w.someone().operations.Sweep(context.Background(), operations.SweepRequest{}, "")
+			return w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.Terms{})
 		}},
 	} {
 		for _, name := range thinned(c.moments) {
@@ -247,7 +247,7 @@ func TestBackupsAtEveryMoment(t *testing.T) {
 
 // swept checks that after a sweep the repository contains only completed backups.
 func (w *world) swept() error {
-	if _, err := w.done(w.someone().operations.Sweep(context.Background(), operations.SweepRequest{Queue: time.Minute}, "")); err != nil {
+	if _, err := w.done(w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.Terms{Queue: time.Minute})); err != nil {
 		return err
 	}
 	s, _ := w.someone().cluster.View()
@@ -425,7 +425,7 @@ func TestProductionMovesBesideACopy(t *testing.T) {
 				from := uint64(w.peers.next())
 				holder := w.who("holder")
 				w.hold.at("prove copy")
-				id, err := w.backup(operations.BackupRequest{})
+				id, err := w.backup(fsm.Task{})
 				if err != nil {
 					return err
 				}

@@ -157,7 +157,7 @@ func (w *world) fatalMoment(name, who string, back bool, outcome fsm.Outcome, be
 	if missed := w.missedSince(from); len(missed) > limit {
 		return fmt.Errorf("missed %v, the most is %d", missed, limit)
 	}
-	next, err := w.restart(operations.RestartRequest{Member: m.id})
+	next, err := w.restart(m.id, operations.Terms{})
 	if err != nil {
 		return fmt.Errorf("the next operation: %w", err)
 	}
@@ -194,7 +194,7 @@ func TestAnyProcessDiesAtAnyMoment(t *testing.T) {
 		begin   func(w *world) (uint64, error)
 	}
 	restart := func(w *world) (uint64, error) {
-		return w.restart(operations.RestartRequest{Limit: 20 * time.Second})
+		return w.restart("", operations.Terms{Limit: 20 * time.Second})
 	}
 	upgrade := func(tag string) func(w *world) (uint64, error) {
 		return func(w *world) (uint64, error) { return w.upgrade(fsm.Upgrade{Tag: tag, Snapshot: true, UndoAll: true}) }

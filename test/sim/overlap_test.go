@@ -82,7 +82,7 @@ func (w *world) request(asked *member, call func(context.Context) (uint64, error
 
 func (w *world) startBackup(st step, asked *member) (func() error, error) {
 	w.request(asked, func(ctx context.Context) (uint64, error) {
-		return asked.operations.Backup(ctx, operations.BackupRequest{Copies: st.Way}, "")
+		return asked.operations.StartTask(ctx, fsm.KindBackup, fsm.Task{Copies: st.Way}, operations.Terms{})
 	})
 	return nil, nil
 }

@@ -87,7 +87,7 @@ func TestAnUpgradeWaits(t *testing.T) {
 					return err
 				}
 				if u.Row == nil {
-					other, err := w.restart(operations.RestartRequest{Member: w.who("standby").id})
+					other, err := w.restart(w.who("standby").id, operations.Terms{})
 					if err != nil {
 						return err
 					}
@@ -138,7 +138,7 @@ func TestCancel(t *testing.T) {
 	play(t, 7, func(w *world) error {
 		from := uint64(w.peers.next())
 		w.hold.at("stop restart")
-		id, err := w.restart(operations.RestartRequest{})
+		id, err := w.restart("", operations.Terms{})
 		if err != nil {
 			return err
 		}
@@ -157,14 +157,14 @@ func TestCancel(t *testing.T) {
 func TestQueue(t *testing.T) {
 	play(t, 8, func(w *world) error {
 		from := uint64(w.peers.next())
-		first, err := w.restart(operations.RestartRequest{})
+		first, err := w.restart("", operations.Terms{})
 		if err != nil {
 			return err
 		}
-		if _, err := w.restart(operations.RestartRequest{Member: "m2"}); !errors.Is(err, fsm.ErrBusy) {
+		if _, err := w.restart("m2", operations.Terms{}); !errors.Is(err, fsm.ErrBusy) {
 			return fmt.Errorf("a second one: %w", err)
 		}
-		second, err := w.restart(operations.RestartRequest{Member: "m2", Queue: 10 * time.Minute})
+		second, err := w.restart("m2", operations.Terms{Queue: 10 * time.Minute})
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func TestAHolderThatStops(t *testing.T) {
 					return err
 				}
 				w.hold.at(moment)
-				id, err := w.restart(operations.RestartRequest{})
+				id, err := w.restart("", operations.Terms{})
 				if err != nil {
 					return err
 				}
@@ -218,7 +218,7 @@ func TestAHolderThatStops(t *testing.T) {
 func TestProductionComesToTheTarget(t *testing.T) {
 	play(t, 10, func(w *world) error {
 		w.hold.at("stop restart")
-		id, err := w.restart(operations.RestartRequest{Limit: time.Minute})
+		id, err := w.restart("", operations.Terms{Limit: time.Minute})
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 func (w *world) forks(blocks uint32, limit time.Duration) (id uint64, at uint32, err error) {
 	w.peers.fork = true
 	at = w.members[0].node.top().Num + blocks
-	id, err = w.someone().operations.Upgrade(context.Background(), operations.UpgradeRequest{Upgrade: fsm.Upgrade{Tag: newVersion, AtBlock: at, HardFork: true}, Limit: limit}, "")
+	id, err = w.someone().operations.Upgrade(context.Background(), fsm.Upgrade{Tag: newVersion, AtBlock: at, HardFork: true}, nil, operations.Terms{Limit: limit})
 	if err == nil {
 		_, err = w.await(id, 10*time.Minute, func(o fsm.Operation) bool { return o.Current().Name == fsm.StepFork })
 	}

@@ -83,8 +83,8 @@ func (w *world) tookSnapshots(want ...int) error {
 }
 
 // upgradeEnds runs an upgrade to its end.
-func (w *world) upgradeEnds(r operations.UpgradeRequest, outcome fsm.Outcome, reason string) error {
-	id, err := w.someone().operations.Upgrade(context.Background(), r, "")
+func (w *world) upgradeEnds(u fsm.Upgrade, members []string, outcome fsm.Outcome, reason string) error {
+	id, err := w.someone().operations.Upgrade(context.Background(), u, members, operations.Terms{})
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func TestUpgradeTakesSnapshots(t *testing.T) {
 				m2.home.diskFull = c.full
 				m2.home.mu.Unlock()
 				from, starts := uint64(w.peers.next()), m2.node.View().Run
-				err := w.upgradeEnds(operations.UpgradeRequest{Upgrade: c.upgrade, Members: c.members}, c.outcome, c.reason)
+				err := w.upgradeEnds(c.upgrade, c.members, c.outcome, c.reason)
 				if runs := m1.homeNow.View().Runs; runs != c.runs {
 					err = errors.Join(err, fmt.Errorf("m1 runs %s", runs))
 				}
@@ -134,7 +134,7 @@ func TestUpgradeTakesSnapshots(t *testing.T) {
 func TestLimitStartsAfterTheSnapshot(t *testing.T) {
 	play(t, 4, func(w *world) error {
 		u := fsm.Upgrade{Tag: deafVersion, Snapshot: true}
-		return w.upgradeEnds(operations.UpgradeRequest{Upgrade: u}, fsm.Failed, "m3: not done within 20s: catching up")
+		return w.upgradeEnds(u, nil, fsm.Failed, "m3: not done within 20s: catching up")
 	})
 }
 

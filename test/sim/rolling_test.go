@@ -90,12 +90,12 @@ func (w *world) missedSince(slot uint64) (list []uint64) {
 	return w.events[0].missed
 }
 
-func (w *world) restart(r operations.RestartRequest) (uint64, error) {
-	return w.someone().operations.Restart(context.Background(), r, "")
+func (w *world) restart(member string, terms operations.Terms) (uint64, error) {
+	return w.someone().operations.Restart(context.Background(), member, terms)
 }
 
 func (w *world) upgrade(u fsm.Upgrade) (uint64, error) {
-	return w.someone().operations.Upgrade(context.Background(), operations.UpgradeRequest{Upgrade: u}, "")
+	return w.someone().operations.Upgrade(context.Background(), u, nil, operations.Terms{})
 }
 
 // runAll returns an error with the nodes that do not run a version.
@@ -117,7 +117,7 @@ func TestRollingRestart(t *testing.T) {
 		}
 		holder := w.who("holder").id
 		from := uint64(w.peers.next())
-		id, err := w.restart(operations.RestartRequest{})
+		id, err := w.restart("", operations.Terms{})
 		if err == nil {
 			err = w.ends(id, fsm.Done, "")
 		}

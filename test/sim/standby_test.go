@@ -14,7 +14,6 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
@@ -142,7 +141,7 @@ func (k *standbyMonth) complete(id uint64, err error) error {
 	return err
 }
 
-func (k *standbyMonth) backUp() error { return k.complete(k.backup(operations.BackupRequest{})) }
+func (k *standbyMonth) backUp() error { return k.complete(k.backup(fsm.Task{})) }
 
 func (k *standbyMonth) upgradeNodes() error {
 	return errors.Join(k.complete(k.upgrade(fsm.Upgrade{Tag: newVersion})), k.runAll(newVersion))

@@ -72,8 +72,9 @@ func TestABackupBeginsWhileItsMemberHasADeputy(t *testing.T) {
 		if err := k.until(0, now, halted); err != nil {
 			return err
 		}
-		request := operations.BackupRequest{Copies: fsm.CopiesData, Member: holder}
-		if _, err := k.someone().operations.Backup(context.Background(), request, ""); err != nil {
+		task := fsm.Task{Copies: fsm.CopiesData, Member: holder}
+		_, err = k.someone().operations.StartTask(context.Background(), fsm.KindBackup, task, operations.Terms{})
+		if err != nil {
 			return err
 		}
 		began := time.Now()
@@ -109,8 +110,8 @@ func (k *week) run(length time.Duration) error {
 	if err := k.until(length, after(length/3), func() bool { return k.done(fsm.KindBackup) >= 2 }); err != nil {
 		return err
 	}
-	upgrade := operations.UpgradeRequest{Upgrade: fsm.Upgrade{Tag: otherFormat}}
-	if _, err := k.someone().operations.Upgrade(ctx, upgrade, ""); err != nil {
+	upgrade := fsm.Upgrade{Tag: otherFormat}
+	if _, err := k.someone().operations.Upgrade(ctx, upgrade, nil, operations.Terms{}); err != nil {
 		return err
 	}
 	if err := k.until(length, after(length*2/3), func() bool { return k.done(fsm.KindUpgrade) == 1 }); err != nil {

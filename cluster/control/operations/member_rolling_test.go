@@ -135,7 +135,7 @@ func TestUpgradeResolves(t *testing.T) {
 		m := newMachine(t, g, "a", incA)
 		h := newFakeHome()
 		h.sum, m.updater = c.sum, h
-		if _, err := m.Upgrade(t.Context(), UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", SHA256: c.asked}}, ""); err != nil {
+		if _, err := m.Upgrade(t.Context(), fsm.Upgrade{Tag: "v2", SHA256: c.asked}, nil, Terms{}); err != nil {
 			t.Fatal(err)
 		}
 		if got := g.State.Operations[0].Roll.Upgrade.SHA256; got != c.want {

@@ -35,11 +35,11 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		}
 	}
 	data := func(m *machine) (uint64, error) {
-		return m.Backup(t.Context(), BackupRequest{Copies: fsm.CopiesData}, "")
+		return m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{})
 	}
 	restore := func(id, backup string) func(*machine) (uint64, error) {
 		return func(m *machine) (uint64, error) {
-			return m.Restore(t.Context(), RestoreRequest{Backup: backup, Member: id}, "")
+			return m.StartTask(t.Context(), fsm.KindRestore, fsm.Task{Backup: backup, Member: id}, Terms{})
 		}
 	}
 	for name, c := range map[string]struct {
@@ -48,17 +48,21 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		rule   *fsm.Refusal // nil: accepted
 		why    string
 	}{
-		"data":                     {nil, data, nil, ""},
-		"nobody is fit":            {sick("b", "c"), data, ErrBackupRefused, "a holds the lease; b is sick; c is sick"},
-		"no other standby":         {sick("c"), data, ErrBackupRefused, "no fit standby would be left while the node of b is stopped"},
-		"nobody produces":          {sick("a"), data, ErrBackupRefused, "the holder a is sick"},
-		"a restore of a standby":   {nil, restore("b", "done"), nil, ""},
-		"a restore of the holder":  {nil, restore("a", "done"), ErrBackupRefused, "a is the holder and cannot be restored"},
-		"of what there is not":     {nil, restore("b", "none"), fsm.ErrNoBackup, "none"},
-		"of nobody's node":         {nil, restore("x", "done"), fsm.ErrMember, "x"},
-		"a repository nobody has":  {nil, func(m *machine) (uint64, error) { return m.Scan(t.Context(), ScanRequest{Repository: "y"}, "") }, ErrBackupRefused, `has no repository "y"`},
-		"a sweep":                  {nil, func(m *machine) (uint64, error) { return m.Sweep(t.Context(), SweepRequest{}, "") }, nil, ""},
-		"a verification":           {nil, func(m *machine) (uint64, error) { return m.Verify(t.Context(), VerifyRequest{Backup: "done"}, "") }, nil, ""},
+		"data":                    {nil, data, nil, ""},
+		"nobody is fit":           {sick("b", "c"), data, ErrBackupRefused, "a holds the lease; b is sick; c is sick"},
+		"no other standby":        {sick("c"), data, ErrBackupRefused, "no fit standby would be left while the node of b is stopped"},
+		"nobody produces":         {sick("a"), data, ErrBackupRefused, "the holder a is sick"},
+		"a restore of a standby":  {nil, restore("b", "done"), nil, ""},
+		"a restore of the holder": {nil, restore("a", "done"), ErrBackupRefused, "a is the holder and cannot be restored"},
+		"of what there is not":    {nil, restore("b", "none"), fsm.ErrNoBackup, "none"},
+		"of nobody's node":        {nil, restore("x", "done"), fsm.ErrMember, "x"},
+		"a repository nobody has": {nil, func(m *machine) (uint64, error) {
+			return m.StartTask(t.Context(), fsm.KindScan, fsm.Task{Repository: "y"}, Terms{})
+		}, ErrBackupRefused, `has no repository "y"`},
+		"a sweep": {nil, func(m *machine) (uint64, error) { return m.StartTask(t.Context(), fsm.KindSweep, fsm.Task{}, Terms{}) }, nil, ""},
+		"a verification": {nil, func(m *machine) (uint64, error) {
+			return m.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: "done"}, Terms{})
+		}, nil, ""},
 		"a plan that is run":       {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, nil, ""},
 		"and nobody is fit for it": {sick("b", "c"), func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, ErrBackupRefused, "no member can do it"},
 		"a plan that there is not": {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "q", "") }, fsm.ErrNoPlan, "q"},
@@ -129,10 +133,10 @@ func TestAQueuedBackup(t *testing.T) {
 		w.s.Operations = taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").listed()
 		w.sick("b")
 	})
-	if _, err := m.Backup(t.Context(), BackupRequest{Copies: fsm.CopiesData}, ""); !errors.Is(err, ErrBackupRefused) {
+	if _, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{}); !errors.Is(err, ErrBackupRefused) {
 		t.Errorf("at once: %v", err)
 	}
-	id, err := m.Backup(t.Context(), BackupRequest{Copies: fsm.CopiesData, Queue: time.Minute}, "")
+	id, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{Queue: time.Minute})
 	if o, _ := m.group.State.Operation(id); err != nil || o.Current().Name != fsm.StepQueued {
 		t.Errorf("%v, %+v", err, o)
 	}
@@ -195,7 +199,7 @@ func TestARestoreShortensAHistoryOnlyWithConsent(t *testing.T) {
 		"data with unknown blocks":   {blocks, data, 0, 40, true},
 		"data, but no state history": {both, data, 1, 40, true},
 	} {
-		for _, r := range []RestoreRequest{{}, {AcceptHistoryLoss: true}, {ReplaceHistory: true}} {
+		for _, r := range []struct{ acceptLoss, replace bool }{{}, {acceptLoss: true}, {replace: true}} {
 			m := memberWithRepository(t, func(w *operationFixture) {
 				b := w.s.Backups["done"]
 				b.Copies, b.Of.First, b.Of.Head = c.copies, c.first, c.head
@@ -204,9 +208,9 @@ func TestARestoreShortensAHistoryOnlyWithConsent(t *testing.T) {
 					p.Report.Watch.History.History = nodehistory.History{Kinds: c.keeps, Fit: nodehistory.Range{To: 50}}
 				})
 			})
-			consent := r != RestoreRequest{}
-			r.Backup, r.Member = "done", "b"
-			id, err := m.Restore(t.Context(), r, "")
+			consent := r.acceptLoss || r.replace
+			task := fsm.Task{Backup: "done", Member: "b", ReplaceHistory: r.replace}
+			id, err := m.StartTask(t.Context(), fsm.KindRestore, task, Terms{AcceptHistoryLoss: r.acceptLoss})
 			o, started := m.group.State.Operation(id)
 			switch wantRefusal := c.needsConsent && !consent; {
 			case started == wantRefusal || errors.Is(err, ErrBackupRefused) != wantRefusal:

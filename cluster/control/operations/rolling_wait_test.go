@@ -206,8 +206,8 @@ func TestAnUpgradeThatCannotSucceedIsRefused(t *testing.T) {
 			s.Index = 100
 		}
 		c.upgrade.Tag = "v2"
-		request := UpgradeRequest{Upgrade: c.upgrade, Queue: 48 * time.Hour}
-		if _, got := newMachine(t, newGroup(s, peers), "a", incA).Upgrade(t.Context(), request, ""); !errors.Is(got, c.want) {
+		m := newMachine(t, newGroup(s, peers), "a", incA)
+		if _, got := m.Upgrade(t.Context(), c.upgrade, nil, Terms{Queue: 48 * time.Hour}); !errors.Is(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -83,13 +83,13 @@ func TestARequestedRolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 	peers["b"] = peer
 	m := newMachine(t, newGroup(s, peers), "a", incA)
 
-	_, err := m.Rollout(t.Context(), 0, 0, "")
+	_, err := m.Rollout(t.Context(), Terms{})
 	if want := "b is in maintenance"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Fatalf("got %v, want a refusal with %q", err, want)
 	}
 
 	m.group.Set(func(s *fsm.State) { s.Homes = map[string]fsm.Home{"b": offers, "c": offers} })
-	id, err := m.Rollout(t.Context(), 0, 0, "")
+	id, err := m.Rollout(t.Context(), Terms{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/downtime"
 )
 
 func TestPlanRollout(t *testing.T) {
@@ -202,14 +201,14 @@ func TestRunsWrong(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	restart := func(member string) func(*machine) error {
 		return func(m *machine) error {
-			_, err := m.Restart(t.Context(), RestartRequest{Member: member}, "")
+			_, err := m.Restart(t.Context(), member, Terms{})
 			return err
 		}
 	}
-	upgrade := func(r UpgradeRequest) func(*machine) error {
-		return func(m *machine) error { _, err := m.Upgrade(t.Context(), r, ""); return err }
+	upgrade := func(u fsm.Upgrade, members ...string) func(*machine) error {
+		return func(m *machine) error { _, err := m.Upgrade(t.Context(), u, members, Terms{}); return err }
 	}
-	rollout := func(m *machine) error { _, err := m.Rollout(t.Context(), 0, 0, ""); return err }
+	rollout := func(m *machine) error { _, err := m.Rollout(t.Context(), Terms{}); return err }
 	dead := func(id string) func(*fsm.State, map[string]health.Peer) {
 		return func(_ *fsm.State, p map[string]health.Peer) { p[id] = health.Peer{} }
 	}
@@ -234,7 +233,7 @@ func TestRefusals(t *testing.T) {
 		"there is nobody else": {func(s *fsm.State, _ map[string]health.Peer) {
 			delete(s.Members, "b")
 			delete(s.Members, "c")
-		}, restart(""), downtime.ErrUnconfirmed, "your slots are missed while a is unavailable"},
+		}, restart(""), ErrDowntime, "your slots are missed while a is unavailable"},
 		"nor for the holder":        {alone, restart("a"), ErrRestart, "no standby could take over from a"},
 		"a standby that is not fit": {alone, restart("b"), nil, ""},
 		"nobody produces":           {func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, restart("b"), ErrRestart, "nobody holds the lease"},
@@ -248,11 +247,11 @@ func TestRefusals(t *testing.T) {
 			m.Witness = true
 			s.Members["c"] = m
 		}, restart("c"), fsm.ErrMember, "witness"},
-		"an upgrade":                 {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2"}}), nil, ""},
-		"one is dead for an upgrade": {dead("c"), upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2"}}), ErrUpgrade, "not alive: c"},
-		"a hard fork":                {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), nil, ""},
-		"a hard fork too soon":       {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}}), ErrUpgrade, "the hard fork at block 70 is too close or has passed: the head is block 50"},
-		"a hard fork of some":        {nil, upgrade(UpgradeRequest{Members: []string{"a"}, Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), ErrUpgrade, "all members"},
+		"an upgrade":                 {nil, upgrade(fsm.Upgrade{Tag: "v2"}), nil, ""},
+		"one is dead for an upgrade": {dead("c"), upgrade(fsm.Upgrade{Tag: "v2"}), ErrUpgrade, "not alive: c"},
+		"a hard fork":                {nil, upgrade(fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}), nil, ""},
+		"a hard fork too soon":       {nil, upgrade(fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}), ErrUpgrade, "the hard fork at block 70 is too close or has passed: the head is block 50"},
+		"a hard fork of some":        {nil, upgrade(fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}, "a"), ErrUpgrade, "all members"},
 		"nothing to roll out":        {nil, rollout, ErrRollout, "no member has a pending configuration"},
 		"a rejected configuration": {func(_ *fsm.State, p map[string]health.Peer) {
 			b := p["b"]
