@@ -109,7 +109,7 @@ func (j job) askToSettle(d *status.Draft) {
 func (j job) checkInDoubt() {
 	if j.InDoubt() && j.Firing.Tx == nil {
 		d := j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID)
-		if schedule.SkipsDoubt(j.snapshot.State, j.Job) {
+		if schedule.SkipsDoubt(j.Job) {
 			d.Detail(" until that run is late")
 		}
 		j.askToSettle(d.Detail(": %s", j.Firing.Doubt).SinceAbout(j.Firing.Started))
