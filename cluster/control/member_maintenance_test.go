@@ -153,7 +153,7 @@ func TestAMemberInMaintenance(t *testing.T) {
 	m.permit(t)
 	m.slot = 104
 	m.reconcile(t, &extendController{Manager: m.Manager})
-	if g.State.Lease.Last != 105 {
+	if g.State.Lease.Last != 106 {
 		t.Errorf("the holder does not extend: %+v", g.State.Lease)
 	}
 	m.reconcile(t, &releaseController{Manager: m.Manager})

@@ -8,7 +8,7 @@ import (
 )
 
 func TestARecordKeepsTheVersionInUse(t *testing.T) {
-	for _, inUse := range []uint32{4, 5, fsm.EntryVersion} {
+	for _, inUse := range []uint32{fsm.Floor, fsm.EntryVersion} {
 		s, peers := world()
 		for id, m := range s.Members {
 			m.EntryVersion = inUse

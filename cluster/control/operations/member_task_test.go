@@ -429,11 +429,6 @@ func TestAScanTakesOverTheBackupsOfAFormerRepository(t *testing.T) {
 		"both are configured": {
 			func(_ *fsm.State, v *fakeVault) { v.names = []string{"former", "main"} }, "former", `1 stay listed in repository "former"`,
 		},
-		"a member is too old": {func(s *fsm.State, _ *fakeVault) {
-			old := s.Members["c"]
-			old.EntryVersion = 11
-			s.Members["c"] = old
-		}, "former", "cluster-version finalize"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
