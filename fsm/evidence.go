@@ -2,60 +2,125 @@ package fsm
 
 import "slices"
 
-// A rollout can fail for many reasons unrelated to its configuration. Marking a configuration as refused stops all
-// automatic rollouts and discards Cluster.Overlay (the shared config.ini lines), so it requires evidence
-// (Roll.OnEvidence).
+// A rollout restarts the members' nodes, one at a time, with a new config.ini. If a node fails its health check, the
+// member rolls back to its previous configuration.
+//
+// The configuration is not always to blame: the host may have rebooted, or lost its peers. Blaming it wrongly is
+// costly, because a refused configuration (Home.Refused) stops all automatic rollouts, and reverts the config.ini lines
+// that all members share (the overlay, Cluster.Overlay). So this file decides two things from the recorded rollouts:
+//
+//   - whether a failure was the fault of the configuration;
+//   - when a new overlay is known to work, so that no later failure reverts it.
 
-// evidenceSince is the entry version that introduced this rule.
+// evidenceSince is the entry version that added Roll.OnEvidence. A rollout without that flag blames every failure on
+// its configuration.
 const evidenceSince = 8
 
-// evaluateConfig decides and records whether to mark a configuration as refused after its rollout failed on a member.
-// It is refused if nodeos rejects it or crashes with it but does not do so with the previous one, or if it failed twice
-// and the previous one works.
-func (s *State) evaluateConfig(o Operation, member string) (refused bool) {
-	config := o.Roll.Configs[member]
-	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {
-		return earlier.ID < o.ID && earlier.Kind == KindRollout && earlier.Roll.Configs[member] == config &&
-			earlier.fixedByRollback(member)
-	})
-	onlyNew := func(cause Cause) bool {
-		return o.partAt(StepRestart, member).Has(cause) && !o.partAt(StepUndo, member).Has(cause)
-	}
-	refused = onlyNew(CauseRejected) || (failedBefore && o.fixedByRollback(member)) || len(o.Roll.Crashed) > 0
-	if !refused && onlyNew(CauseCrashed) {
+// configFault is the evidence that a member's new configuration made its node fail.
+type configFault int
+
+const (
+	noConfigFault      configFault = iota // the failure may have had another cause
+	configRejected                        // nodeos rejected the new configuration, but not the previous one
+	configFailedTwice                     // two rollouts of it failed, and the rollback helped both times
+	crashedAfterCheck                     // any member's node passed this rollout's health check, and crashed later
+	crashedDuringCheck                    // nodeos crashed with the new configuration, but not with the previous one
+)
+
+// evaluateConfig decides whether to refuse the configuration with which a rollout has failed on a member, and records
+// the decision in Home.Refused. It is called before the rollback and again after it, because the result of the rollback
+// can clear the configuration of blame.
+func (s *State) evaluateConfig(rollout Operation, member string) (refused bool) {
+	switch s.findConfigFault(rollout, member) {
+	case noConfigFault:
+		refused = false
+	case configRejected, configFailedTwice, crashedAfterCheck:
+		refused = true
+	case crashedDuringCheck:
+		// Older versions do not count this as evidence, and their logs must replay with the same result.
 		refused = s.useVersion(crashSince)
 	}
-	h := s.Homes[member]
+
+	config := rollout.Roll.Configs[member]
+	home := s.Homes[member]
 	if refused {
-		h.Refused = config
-	} else if h.Refused == config {
-		h.Refused = ""
+		home.Refused = config
+	} else if home.Refused == config {
+		home.Refused = ""
 	}
-	s.Homes = withKey(s.Homes, member, h)
+	s.Homes = withKey(s.Homes, member, home)
 	return refused
+}
+
+// findConfigFault returns the evidence against the configuration that a rollout gave to a member. crashedDuringCheck
+// must come last: acting on it raises the cluster's entry version, which the other cases must not do.
+func (s *State) findConfigFault(rollout Operation, member string) configFault {
+	switch {
+	case rollout.failedOnlyWithNewConfig(member, CauseRejected):
+		return configRejected
+	case rollout.fixedByRollback(member) && s.configFailedEarlier(rollout, member):
+		return configFailedTwice
+	case len(rollout.Roll.Crashed) > 0:
+		return crashedAfterCheck
+	case rollout.failedOnlyWithNewConfig(member, CauseCrashed):
+		return crashedDuringCheck
+	}
+	return noConfigFault
+}
+
+// configFailedEarlier reports whether an earlier rollout gave the member the same configuration, and its node worked
+// again only after the rollback.
+func (s *State) configFailedEarlier(rollout Operation, member string) bool {
+	for _, earlier := range s.Remembered() {
+		if earlier.ID >= rollout.ID || earlier.Kind != KindRollout {
+			continue
+		}
+		sameConfig := earlier.Roll.Configs[member] == rollout.Roll.Configs[member]
+		if sameConfig && earlier.fixedByRollback(member) {
+			return true
+		}
+	}
+	return false
+}
+
+// failedOnlyWithNewConfig reports whether a member reported the cause when it restarted with the new configuration, and
+// has not reported it for the rollback.
+func (o Operation) failedOnlyWithNewConfig(member string, cause Cause) bool {
+	restart := o.partAt(StepRestart, member)
+	rollback := o.partAt(StepUndo, member)
+	return restart.Has(cause) && !rollback.Has(cause)
 }
 
 // fixedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
 // previous one.
 func (o Operation) fixedByRollback(member string) bool {
 	restart := o.partAt(StepRestart, member)
-	return restart.Ended != 0 && !restart.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
+	if restart.Ended == 0 || restart.Has(CauseGivenUp) {
+		return false // the restart was cut short, so it says nothing about the configuration
+	}
+	return slices.Contains(o.Roll.Undone, member)
 }
 
-// partAt returns a member's Part in the named step; zero if it had none.
-func (o Operation) partAt(name, member string) Part {
+// partAt returns a member's progress in the first step of that name in which it took part; zero if there is none.
+func (o Operation) partAt(stepName, member string) Part {
 	for _, step := range o.Steps {
-		if part, ok := step.Part(member); ok && step.Name == name {
+		if step.Name != stepName {
+			continue
+		}
+		if part, ok := step.Part(member); ok {
 			return part
 		}
 	}
 	return Part{}
 }
 
-// confirmOverlay forgets the previous overlay once all nodes run the current one, even if no single rollout completed.
-// Otherwise the next bad configuration file would cause the current overlay to be discarded.
+// confirmOverlay forgets the previous overlay once the current one is known to work.
+//
+// The previous overlay is kept in Cluster.Proven, so that a failed rollout can revert to it. A successful rollout
+// forgets it. But an overlay can also reach all nodes through several rollouts, of which none succeeded as a whole. If
+// the previous one were still kept then, the next mistake in a member's own config.ini would revert a good overlay.
 func (s *State) confirmOverlay() {
-	if s.overlayIsComplete() {
+	if s.canConfirmOverlay() {
 		s.Cluster.Proven = nil
 	}
 }
@@ -63,9 +128,9 @@ func (s *State) confirmOverlay() {
 // confirmOnRemovalSince is the first entry version in which removing a member can confirm the overlay.
 const confirmOnRemovalSince = 12
 
-// confirmOverlayAfterRemoval confirms an overlay that only the removed member lacked.
+// confirmOverlayAfterRemoval is confirmOverlay for an overlay that only the removed member lacked.
 func (s *State) confirmOverlayAfterRemoval() {
-	if !s.overlayIsComplete() {
+	if !s.canConfirmOverlay() {
 		return
 	}
 	if s.useVersion(confirmOnRemovalSince) {
@@ -73,16 +138,42 @@ func (s *State) confirmOverlayAfterRemoval() {
 	}
 }
 
-// overlayIsComplete reports whether an unconfirmed overlay has passed a health check and runs on all nodes.
-func (s *State) overlayIsComplete() bool {
-	missingOverlay := func(id string) bool {
-		runs := s.Homes[id].Runs
-		return s.Members[id].HasNode() && (runs.Overlaid != s.Cluster.Overlaid || runs.Offers != "")
+// canConfirmOverlay reports whether the overlay is still unconfirmed, but has passed a health check and runs on all
+// nodes.
+func (s *State) canConfirmOverlay() bool {
+	if s.Cluster.Proven == nil {
+		return false // already confirmed
 	}
-	passedCheck := func(o Operation) bool {
-		return o.Kind == KindRollout && o.Roll.OnEvidence && o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0
+	if slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
+		return false // nodes are being restarted, and may yet fail
 	}
-	return s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedCheck) &&
-		!slices.ContainsFunc(s.MemberIDs(), missingOverlay) &&
-		!slices.ContainsFunc(s.RunningOperations(), Operation.Rolling)
+	return s.overlayPassedHealthCheck() && s.allNodesRunOverlay()
+}
+
+// overlayPassedHealthCheck reports whether a rollout of the current overlay has succeeded on at least one member.
+func (s *State) overlayPassedHealthCheck() bool {
+	for _, o := range s.Remembered() {
+		if o.Kind != KindRollout || !o.Roll.OnEvidence {
+			continue
+		}
+		if o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// allNodesRunOverlay reports whether every member with a node has built its configuration from the current overlay, and
+// has no configuration that still awaits a rollout.
+func (s *State) allNodesRunOverlay() bool {
+	for _, id := range s.MemberIDs() {
+		if !s.Members[id].HasNode() {
+			continue
+		}
+		reported := s.Homes[id].Runs
+		if reported.Overlaid != s.Cluster.Overlaid || reported.Offers != "" {
+			return false
+		}
+	}
+	return true
 }
