@@ -1,66 +1,107 @@
 package fsm
 
-// standstillTTL is how long a Standstill lasts unless renewed, in ms, so a dead member cannot block others for long.
+// nodeos processes no blocks while it writes a chain snapshot, which can take minutes. If all standbys did that at
+// once, or one did while an operation restarts the other, none could take over from a failed lease holder.
+//
+// So a member takes a cluster-wide lock before it pauses its node for a snapshot. The lock expires unless the member
+// renews it, and is not granted while an operation needs the nodes. This file has the rules of that lock. The decision
+// when to take a snapshot is made in package operations.
+
+// standstillTTL is how long the lock lasts unless it is renewed, in ms. It limits how long a dead member blocks others.
 const standstillTTL = 15_000
 
-// Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. Only one
-// member has a turn at a time, and no turn begins while an operation needs the nodes. Since version 7.
+// Standstill is the permission for one member to pause its node for a local chain snapshot. The state keeps the last
+// one after it has ended. Since version 7.
 type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it expires, or when it ended
 	Halted bool   `json:"halted,omitempty"` // the pause is so long that the member must not get the lease
-	Ended  bool   `json:"ended,omitempty"`
+	Ended  bool   `json:"ended,omitempty"`  // the member has released the lock
 }
 
-// Active reports whether the turn is in effect at the given time. A turn timestamped far in the future is not.
-func (t Standstill) Active(at int64) bool {
-	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTTL
+// Active reports whether the permission is in effect at the given time, in Unix ms.
+func (p Standstill) Active(at int64) bool {
+	if p.Ended || at >= p.Until {
+		return false
+	}
+	// A proposer whose clock was far ahead would otherwise keep the lock until the other clocks catch up.
+	remaining := p.Until - at
+	return remaining <= 2*standstillTTL
 }
 
-// SetStandstill begins, renews or ends its proposer's turn. Since version 7.
+// heldBy reports whether the member has the permission at the given time.
+func (p Standstill) heldBy(member string, at int64) bool {
+	return p.Member == member && p.Active(at)
+}
+
+// SetStandstill acquires, renews or releases the snapshot lock for the member that proposes it. Since version 7.
 type SetStandstill struct {
-	Halted bool `json:"halted,omitempty"`
-	End    bool `json:"end,omitempty"`
+	Halted bool `json:"halted,omitempty"` // the new value of Standstill.Halted
+	End    bool `json:"end,omitempty"`    // release the lock
 }
 
 // Kind implements Command.
 func (SetStandstill) Kind() string { return "standstill.set" }
 
 func (c SetStandstill) apply(s *State, e Entry) error {
-	t := s.Standstill
 	if c.End {
-		if t.Member != e.By {
-			return ErrEnded.with("it is not the turn of %q", e.By)
-		}
-		s.Standstill = Standstill{Member: t.Member, Since: t.Since, Until: e.At, Ended: true}
-		return nil
+		return s.endSnapshotPause(e.By, e.At)
 	}
-	if t.Member != e.By || !t.Active(e.At) {
+
+	pause := s.Standstill
+	isRenewal := pause.heldBy(e.By, e.At)
+	if !isRenewal {
 		if err := s.MayStandStill(e.By, e.At); err != nil {
 			return err
 		}
-		t = Standstill{Member: e.By, Since: e.At}
+		pause = Standstill{Member: e.By, Since: e.At}
 	}
-	_, moving := s.HandoffOf(e.By)
-	holds := s.Lease.Open() && s.Lease.Holder == e.By
-	if c.Halted && !t.Halted && (moving || holds) {
+
+	// A producing node would miss its slots during a long pause, so the member must hand off the lease first.
+	beginsLongPause := c.Halted && !pause.Halted
+	if beginsLongPause && s.holdsLeaseOrIsInHandoff(e.By) {
 		return ErrHolds.with("%q", e.By)
 	}
-	t.Until = e.At + standstillTTL
-	t.Halted = c.Halted
-	s.Standstill = t
+
+	pause.Until = e.At + standstillTTL
+	pause.Halted = c.Halted
+	s.Standstill = pause
 	return nil
 }
 
-// StandsStill reports whether the state allows a member's node to be stopped or halted at the given time.
-func (s *State) StandsStill(member string, at int64) bool {
-	_, stopped := s.Working(member)
-	_, halted := s.Halted(member)
-	return stopped || halted || (s.Standstill.Member == member && s.Standstill.Active(at))
+// endSnapshotPause releases a member's lock. It may already have expired, as long as no other member has taken it.
+func (s *State) endSnapshotPause(member string, at int64) error {
+	pause := s.Standstill
+	if pause.Member != member {
+		return ErrEnded.with("it is not the turn of %q", member)
+	}
+	s.Standstill = Standstill{Member: member, Since: pause.Since, Until: at, Ended: true}
+	return nil
 }
 
-// MayStandStill returns an error if a member's turn cannot begin.
+// holdsLeaseOrIsInHandoff reports whether a member may sign now, or is the source or target of a running handoff.
+func (s *State) holdsLeaseOrIsInHandoff(member string) bool {
+	if s.Lease.Open() && s.Lease.Holder == member {
+		return true
+	}
+	_, inHandoff := s.HandoffOf(member)
+	return inHandoff
+}
+
+// StandsStill reports whether a member's node may be stopped or paused on purpose at the given time: by an operation,
+// or for a local chain snapshot.
+func (s *State) StandsStill(member string, at int64) bool {
+	if _, stopped := s.Working(member); stopped {
+		return true
+	}
+	if _, paused := s.Halted(member); paused {
+		return true
+	}
+	return s.Standstill.heldBy(member, at)
+}
+
+// MayStandStill returns the reason why a member cannot acquire the snapshot lock at the given time, or nil if it can.
 func (s *State) MayStandStill(member string, at int64) error {
 	if m, ok := s.Members[member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", member)
@@ -69,33 +110,44 @@ func (s *State) MayStandStill(member string, at int64) error {
 		return busyError("%q is taking a chain snapshot", s.Standstill.Member)
 	}
 	for _, o := range s.RunningOperations() {
-		if o.needsNodes() && !s.waitsForHandoff(o) {
+		if o.needsNodes() && !s.backupWaitsForHandoff(o) {
 			return o.busyError()
 		}
 	}
 	return nil
 }
 
-// waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder.
-// Such a backup must not block the holder's Standstill, which moves production to another member.
-func (s *State) waitsForHandoff(o Operation) bool {
+// backupWaitsForHandoff reports whether o is a backup that cannot stop its member's node, because that member has
+// become the lease holder.
+//
+// Such a backup must not block snapshots. The holder hands off the lease for its own snapshot, and that is what lets
+// the backup continue.
+func (s *State) backupWaitsForHandoff(o Operation) bool {
 	if o.Kind != KindBackup || o.Current().Name != StepPrepare {
 		return false
 	}
-	return s.Lease.Open() && s.Lease.Holder == o.Task.Member && !s.MayInterrupt(o)
+	if s.MayInterrupt(o) {
+		return false // the operator has allowed it to stop the holder's node
+	}
+	return s.Lease.Open() && s.Lease.Holder == o.Task.Member
 }
 
-// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. Without the
-// second case, a Standstill could begin after that entry's proposer had checked that none is active.
+// needsNodes reports whether an operation has stopped or paused a node, or may do so with its next log entry.
+//
+// The next entry counts because of a race. The leader checks that nobody has the snapshot lock, and then proposes the
+// step that stops a node. A member could acquire the lock in between.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.usesNodeData() {
-		return false
+		return false // only a backup and a restore touch the node's data
 	}
-	switch step := o.Current(); step.Name {
+	step := o.Current()
+	switch step.Name {
 	case StepQueued, StepStore:
 		return false
-	case StepTrigger, StepPrepare, StepFetch: // these may take days
+	case StepTrigger, StepPrepare, StepFetch:
+		// These steps leave the nodes running and may take days, so they block snapshots only once they are finished.
 		return step.Over()
+	default:
+		return true
 	}
-	return true
 }

@@ -15,7 +15,7 @@ var _ = register(
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: allows two turns", "fsm/standstill.go",
 		"if s.Standstill.Active(at) {", "if false {", "both standbys write a snapshot at once"),
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: lets the holder halt", "fsm/standstill.go",
-		"c.Halted && !t.Halted &&", "false &&", "the holder misses its windows for a snapshot"),
+		"if beginsLongPause &&", "if false && beginsLongPause &&", "the holder misses its windows for a snapshot"),
 	caughtIn("cluster/control/operations", "TestAStopWaitsItsTurn", oneStandstill, "leader: stops a node during a turn",
 		"cluster/control/operations/standstill.go", "p.hasSnapshotTurn(id) || (halted", "(halted", "no standby is left"),
 )
