@@ -15,7 +15,7 @@ var _ = register(
 	},
 	mutant{
 		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "internal/feature/finalizerkey/watch.go",
-		edits: []string{"case !visible:", "case false && !visible:"},
+		edits: []string{"return votesHidden", "return keySilent"},
 		pkg:   "internal/feature/finalizerkey", by: []string{"TestWatch"},
 		world: "a second node votes with our key just when the chain has no quorum",
 	},
