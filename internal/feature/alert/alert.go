@@ -39,7 +39,7 @@ type Type struct {
 	Past    bool // it reports an event, and expires instead of being resolved
 	// Chore is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
 	// is delayed by ChoreTime.
-	Chore bool
+	Chore bool `toml:"chore"`
 	// ChoreIfYielded applies the same delay, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
 	// FromChain is set if any member can detect the problem on the chain, so the alert stays visible while the affected
@@ -47,9 +47,9 @@ type Type struct {
 	FromChain bool `toml:"from_chain"`
 	// Lapses is set if the alert can clear while its member is silent, because it concerns a role that a silent member
 	// loses, or is derived from the raft log. Other alerts stay until the member reports again.
-	Lapses bool
+	Lapses bool `toml:"lapses"`
 	// Roams is set for a cluster-wide alert that names whichever member currently shows the problem.
-	Roams bool
+	Roams bool `toml:"roams"`
 
 	Hint     string    // a shell command; MEMBER stands for the affected member. A rule may override it
 	OnHost   bool      `toml:"on_host"` // Hint must be run on the affected member's host
