@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
+	"roundtable/internal/lib/netaddr"
 )
 
 // otherMemberAtHost returns the id of another member that uses host, or "". A host that is shared by several members is
@@ -22,7 +23,7 @@ func otherMemberAtHost(host, member string, members map[string]fsm.Member) strin
 			owners = append(owners, id)
 		}
 	}
-	if isLoopback(host) || len(owners) != 1 || owners[0] == member {
+	if netaddr.IsLoopback(host) || len(owners) != 1 || owners[0] == member {
 		return ""
 	}
 	return owners[0]
@@ -49,11 +50,6 @@ func sameHost(a, b string) bool {
 	return strings.EqualFold(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, "."))
 }
 
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return (ip != nil && ip.IsLoopback()) || strings.EqualFold(host, "localhost")
-}
-
 // checkSandboxHost refuses a request to a sandbox unless its Host header is a loopback name. Every sandbox client is an
 // admin, and DNS rebinding would let another site's page pass the cross-origin check.
 func (s *Server) checkSandboxHost(r *http.Request) error {
@@ -64,7 +60,7 @@ func (s *Server) checkSandboxHost(r *http.Request) error {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	if isLoopback(strings.Trim(host, "[]")) {
+	if netaddr.IsLoopback(strings.Trim(host, "[]")) {
 		return nil
 	}
 	return s.crossOrigin(r, "a sandbox accepts only localhost and 127.0.0.1", "use http://127.0.0.1 and the port")

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/node/running"
 )
 
@@ -25,7 +26,7 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 		}
 		for _, listener := range n.Listeners(category) {
 			host, port, err := net.SplitHostPort(listener)
-			if ip := ctr.addressFor(host); err == nil && ip != "" && !isLoopback(host) {
+			if ip := ctr.addressFor(host); err == nil && ip != "" && !netaddr.IsLoopback(host) {
 				return Endpoint{Address: net.JoinHostPort(ip, port)}
 			}
 			if outerHost, outerPort := publishedAddress(ctr, port, "", ""); outerPort != "" { // a rootless container has no address
@@ -111,7 +112,8 @@ func (p *Plan) chooseOnHost(ctx context.Context, listen string) (err error) {
 		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // members need a port that carries blocks
 			continue
 		}
-		if p.P2P == "" || (p.Node.Isolated && isLocalAddress(p.P2P) && !isLoopback(host)) { // prefer a published one
+		// prefer a published one
+		if p.P2P == "" || (p.Node.Isolated && isLocalAddress(p.P2P) && !netaddr.IsLoopback(host)) {
 			p.P2P = net.JoinHostPort(host, port)
 		}
 	}
@@ -129,7 +131,7 @@ func (p *Plan) chooseOnHost(ctx context.Context, listen string) (err error) {
 func (p *Plan) chooseHTTPAddress(ctx context.Context, listen string) (err error) {
 	host, port, _ := net.SplitHostPort(listen)
 	number, _ := strconv.Atoi(port)
-	if host == "localhost" { // nodeos refuses that name in a request's Host header
+	if strings.EqualFold(host, "localhost") { // nodeos refuses that name in a request's Host header
 		host = "127.0.0.1"
 	}
 	address := net.JoinHostPort(host, port)
@@ -140,15 +142,16 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, listen string) (err error)
 	case number == 0: // disabled, configured per category, or not published by the container
 		p.HTTP, err = p.freeAddress(ctx, httpPort)
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager", p.HTTP)
-	case !isLoopback(host) && n.Has("chain_api_plugin"):
+	case !netaddr.IsLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && ((!addsAPIs && !p.NoProducer) || !p.hasHTTP()): // assume that a relay's port has clients
+	case netaddr.IsLoopback(host) && ((!addsAPIs && !p.NoProducer) || !p.hasHTTP()):
+		// assume that a relay's port has clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))
 		p.keptAPIAddress = address
-		p.keepAPIsAt(address, isLoopback(host))
+		p.keepAPIsAt(address, netaddr.IsLoopback(host))
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager: keep proxies away from it", p.HTTP)
 	}
 	if hasSocket && (addsAPIs || p.keptAPIAddress != "") {
@@ -189,14 +192,9 @@ func publishedAddress(ctr *container, port, fallbackHost, fallbackPort string) (
 	return cmp.Or(chosen.HostIP, "0.0.0.0"), chosen.HostPort
 }
 
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || (ip != nil && ip.IsLoopback())
-}
-
 func isLocalAddress(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
-	return isLoopback(host)
+	return netaddr.IsLoopback(host)
 }
 
 // portNumber returns 0 for a port that is not a number.

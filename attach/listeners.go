@@ -95,7 +95,8 @@ func (m *portMap) published(host, port string) string {
 	if outerPort == "" {
 		return ""
 	}
-	if isLoopback(host) && !isLoopback(outerHost) { // the engine does not forward to a container's loopback
+	// the engine does not forward to a container's loopback
+	if netaddr.IsLoopback(host) && !netaddr.IsLoopback(outerHost) {
 		return ""
 	}
 	address := net.JoinHostPort(outerHost, outerPort)

@@ -428,7 +428,9 @@ func (c *Config) Hosts() []string {
 	}
 	list = append(list, c.TLS.Hosts...)
 	slices.Sort(list)
-	return slices.DeleteFunc(slices.Compact(list), func(h string) bool { return isLoopback(h) || isUnspecified(h) })
+	return slices.DeleteFunc(slices.Compact(list), func(h string) bool {
+		return netaddr.IsLoopback(h) || isUnspecified(h)
+	})
 }
 
 func hostOf(addr string) string {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/textfile"
 )
 
@@ -173,7 +174,7 @@ var privateName = regexp.MustCompile(`(?i)^[^.]*$|\.(svc|local|internal|home\.ar
 // isPrivateHost reports whether a host is this machine or in a private network.
 func isPrivateHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return isLoopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
+		return netaddr.IsLoopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
 	}
-	return isLoopback(host) || privateName.MatchString(host)
+	return netaddr.IsLoopback(host) || privateName.MatchString(host)
 }

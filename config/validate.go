@@ -181,7 +181,7 @@ func (c *Config) checkAddresses(found *problems) {
 		}
 		ports[port] = key
 		switch {
-		case isLoopback(host):
+		case netaddr.IsLoopback(host):
 		case c.Sandbox:
 			found.add(c, key, "listen on 127.0.0.1, or remove sandbox = true and set up TLS",
 				"a sandbox has no TLS and stays on loopback")
@@ -345,7 +345,7 @@ func (c *Config) checkSigner(found *problems) {
 			found.add(c, "signer.url", "move the socket to a shorter path", "the socket's path has %d characters, the system's limit is %d", len(u.Path), maxSocketPath)
 		case u.Scheme == "unix" && strings.HasPrefix(u.Path, "/") && u.Host == "":
 		case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "":
-			if u.Scheme == "http" && !isLoopback(u.Hostname()) {
+			if u.Scheme == "http" && !netaddr.IsLoopback(u.Hostname()) {
 				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody on the network path ask for signatures")
 			}
 		default:
@@ -497,14 +497,6 @@ func splitAddr(addr string, allowZero bool) (host, port string, err error) {
 		return "", "", fmt.Errorf("port %q is not a number from 1 to 65535", port)
 	}
 	return host, port, nil
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
 }
 
 func isUnspecified(host string) bool {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/netaddr"
 )
 
 // byCategory is the value of http-server-address for a node whose API is split over several addresses.
@@ -45,7 +46,7 @@ func categoryAddresses(values []string, ours string, plugins []string) ([]string
 			return nil, refuse(value, "uses the same port as "+net.JoinHostPort(other, port), hint)
 		}
 		hosts[port] = host
-		if nodeargs.Categories[i].Private && !onLoopback(host) {
+		if nodeargs.Categories[i].Private && !netaddr.IsLoopback(host) {
 			return nil, refuse(value, "would let anyone change what this producer does", "use a loopback address or a unix socket")
 		}
 	}
@@ -55,9 +56,4 @@ func categoryAddresses(values []string, ours string, plugins []string) ([]string
 		}
 	}
 	return union(values, nil), nil
-}
-
-func onLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }

@@ -6,11 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+
+	"roundtable/internal/lib/netaddr"
 )
 
 // Server identifies one manager's API.
@@ -63,7 +64,7 @@ func (e *endpoint) socket() string { return strings.TrimPrefix(e.URL, "unix://")
 // confidential reports whether a token sent to e is safe from eavesdroppers.
 func (e *endpoint) confidential() bool {
 	u, err := url.Parse(e.URL)
-	return err == nil && (u.Scheme == "https" || u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
+	return err == nil && (u.Scheme == "https" || netaddr.IsLoopback(u.Hostname()))
 }
 
 // roundTrip sends one request. It follows no redirect: managers send none, and the token must not reach a server that

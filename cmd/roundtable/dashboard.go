@@ -28,6 +28,7 @@ import (
 	"roundtable/internal/lib/accept"
 	"roundtable/internal/lib/ask"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/web"
 )
 
@@ -102,7 +103,7 @@ func serveDashboard(ctx context.Context, m machine, servers ...string) (address 
 func listenDashboard(ctx context.Context, address string) (net.Listener, error) {
 	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
-	if err != nil || !isLoopbackHost(host) {
+	if err != nil || !netaddr.IsLoopback(host) {
 		return nil, exit.Usagef("for example, 127.0.0.1:9085; for remote access, each manager serves the page with a login",
 			"--listen %q is not a loopback address", address)
 	}
@@ -116,11 +117,6 @@ func listenDashboard(ctx context.Context, address string) (net.Listener, error) 
 			"choose another port; --listen 127.0.0.1:0 picks a free one")
 	}
 	return l, nil
-}
-
-func isLoopbackHost(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // dashboard serves the page and forwards its requests to the cluster.
@@ -164,7 +160,7 @@ func (d *dashboard) handler() http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if !isLoopbackHost(strings.Trim(host, "[]")) { // guards against DNS rebinding
+		if !netaddr.IsLoopback(strings.Trim(host, "[]")) { // guards against DNS rebinding
 			writeError(w, http.StatusForbidden, wire.Error{
 				Code: wire.CodeCrossOrigin, Message: "this page is served only as localhost or 127.0.0.1",
 				Hint: "open the address that roundtable dashboard printed",

@@ -3,11 +3,11 @@ package versions
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/textfile"
 )
@@ -25,7 +25,7 @@ func (h *Home) client(req Request) (*download.Client, error) {
 		}
 		if p.how != HowFile {
 			cfg.Origin = download.Origin(p.url)
-			if ip := net.ParseIP(p.url.Hostname()); p.url.Scheme != "https" && p.url.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
+			if p.url.Scheme != "https" && !netaddr.IsLoopback(p.url.Hostname()) {
 				return nil, problem(ErrSource, "use https://, or remove the token",
 					"refusing to send the token to %s unencrypted: anyone could read it", cfg.Origin)
 			}

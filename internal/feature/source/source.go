@@ -4,7 +4,6 @@ package source
 
 import (
 	"errors"
-	"net"
 	"net/url"
 	"path/filepath"
 	"regexp"
@@ -12,6 +11,7 @@ import (
 
 	"roundtable/download"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/netaddr"
 	"roundtable/internal/lib/redact"
 	"roundtable/internal/lib/urlmask"
 )
@@ -69,9 +69,7 @@ func Parse(name, sha256 string) (Source, error) {
 
 // isProtectedAt reports whether the content can be trusted if it is downloaded from a URL.
 func (s Source) isProtectedAt(u *url.URL) bool {
-	host := u.Hostname()
-	onThisHost := strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
-	return u.Scheme == "https" || s.sha256 != "" || onThisHost
+	return u.Scheme == "https" || s.sha256 != "" || netaddr.IsLoopback(u.Hostname())
 }
 
 // String names the source for display. A path that does not exist is hidden, since it may be a malformed URL.

@@ -36,6 +36,15 @@ func HostPort(address string) string {
 	return host + ":" + port
 }
 
+// IsLoopback reports whether a host, without a port or brackets, is a loopback IP address or localhost in any case.
+// Other names are not looked up, since whoever owns a name can change where it leads.
+func IsLoopback(host string) bool {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback()
+	}
+	return strings.ToLower(host) == "localhost"
+}
+
 // Advertised returns what nodeos advertises for a p2p endpoint without a public address.
 func Advertised(endpoint string) string {
 	host, port, rest := Split(endpoint)

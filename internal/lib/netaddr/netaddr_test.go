@@ -50,3 +50,28 @@ func TestAddressesAreComparedByWhatTheyName(t *testing.T) {
 		t.Error("got a known name, want it unknown after a failed lookup")
 	}
 }
+
+func TestIsLoopback(t *testing.T) {
+	for host, want := range map[string]bool{
+		"localhost":             true,
+		"LocalHost":             true,
+		"127.0.0.1":             true,
+		"127.8.9.10":            true,
+		"::1":                   true,
+		"::1%lo":                true,
+		"::ffff:127.0.0.1":      true,
+		"":                      false,
+		"0.0.0.0":               false,
+		"::":                    false,
+		"192.0.2.1":             false,
+		"[::1]":                 false,
+		"127.0.0.1:80":          false,
+		"127.0.0.1.example.com": false,
+		"localhost.example.com": false,
+		"localho\u017ft":        false, // Unicode folds this letter to s
+	} {
+		if got := IsLoopback(host); got != want {
+			t.Errorf("IsLoopback(%q) = %v, want %v", host, got, want)
+		}
+	}
+}

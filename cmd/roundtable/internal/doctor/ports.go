@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"roundtable/cmd/roundtable/internal/neighbor"
+	"roundtable/internal/lib/netaddr"
 )
 
 func hostOf(address string) string {
@@ -21,8 +22,6 @@ func portOf(address string) string {
 	return port
 }
 
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
-
 // checkAddress checks whether other machines could reach this member's advertised address.
 func (e *exam) checkAddress() {
 	l := e.checkFor("address", "")
@@ -33,18 +32,20 @@ func (e *exam) checkAddress() {
 	const fix = "set manager.advertise to the address at which the other members reach this host, or correct /etc/hosts"
 	ip, note, err := e.Host.Advertised(m.Gossip, e.cfg.GossipAddr())
 	remote := slices.IndexFunc(m.Join, func(address string) bool {
-		return net.ParseIP(hostOf(address)) != nil && !isLoopback(hostOf(address))
+		return net.ParseIP(hostOf(address)) != nil && !netaddr.IsLoopback(hostOf(address))
 	})
 	shared := neighbor.Listeners(e.cfg)[:3]
-	loopback := slices.IndexFunc(shared, func(p neighbor.Listener) bool { return isLoopback(hostOf(p.Address)) })
+	loopback := slices.IndexFunc(shared, func(p neighbor.Listener) bool {
+		return netaddr.IsLoopback(hostOf(p.Address))
+	})
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
 	case note != "":
 		l.warn(fix, "%s; gossip falls back to %s", note, ip)
-	case isLoopback(ip) && remote >= 0:
+	case netaddr.IsLoopback(ip) && remote >= 0:
 		l.fail(fix, "this member advertises %s, which %s cannot reach", ip, hostOf(m.Join[remote]))
-	case !isLoopback(ip) && loopback >= 0:
+	case !netaddr.IsLoopback(ip) && loopback >= 0:
 		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only",
 			ip, shared[loopback].Key)
 	case ip == hostOf(e.cfg.GossipAddr()):
