@@ -31,6 +31,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
 	"roundtable/test/files"
 	"roundtable/test/noderig"
 )
@@ -43,6 +44,13 @@ type fixed struct {
 func (f fixed) Config() *config.Config { return f.c }
 
 func (fixed) State() (*fsm.State, bool) { return nil, false }
+
+// Next describes a node whose template is still to come, so it has only its arguments.
+func (f fixed) Next() node.Setup {
+	return node.Setup{Program: node.Program{Args: f.c.Node.Args}, DataDir: f.c.Node.DataDir}
+}
+
+func (fixed) Identify(p node.Program) string { return p.Tag + " " + p.Path }
 
 // fetcher is a runner that only fetches and unpacks. room is what may be written to its disk in all, beside the headroom.
 func fetcher(t *testing.T, room int64) *testRunner {

@@ -362,18 +362,11 @@ func TestVolumes(t *testing.T) {
 }
 
 // configured is an updater with only a configuration.
-type configured struct {
-	Updater
-	c *config.Config
-}
-
-func (u configured) Config() *config.Config { return u.c }
-
 // TestExpired applies the rules of the requested repository.
 func TestExpired(t *testing.T) {
 	c := config.Default()
 	c.Manager.Home = t.TempDir()
-	v := noderig.Must[*Runner](t)(OpenRunner(new(localnode.Node), configured{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
+	v := noderig.Must[*Runner](t)(OpenRunner(new(localnode.Node), fixed{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
 	c.Backup.Repositories = map[string]config.Repository{"main": {KeepLast: 1}, "all": {}}
 	var list []fsm.Backup
 	for i, id := range []string{"a", "b", "for a time", "c"} {
