@@ -22,7 +22,8 @@ func TestOpenRequiresTheOptionsOfItsRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		remove(&c)
-		if _, err := Open(t.Context(), c); err == nil || !strings.Contains(err.Error(), "Config."+option+" is required") {
+		_, err := Open(t.Context(), c)
+		if err == nil || !strings.Contains(err.Error(), "Config."+option+" is required") {
 			t.Errorf("without %s: got %v, want an error that names it", option, err)
 		}
 	}
