@@ -361,7 +361,6 @@ func TestVolumes(t *testing.T) {
 	}
 }
 
-// configured is an updater with only a configuration.
 // TestExpired applies the rules of the requested repository.
 func TestExpired(t *testing.T) {
 	c := config.Default()
