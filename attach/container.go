@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node/running"
 )
 
@@ -86,7 +87,7 @@ func (c *container) mountOf(path string) (found *mount) {
 	longest := len("/")
 	for i, m := range c.Mounts {
 		source := nodedirs.Resolve(cmp.Or(m.device, m.Source))
-		if m.Source != "" && len(source) > longest && nodedirs.Within(nodedirs.Resolve(path), source) {
+		if m.Source != "" && len(source) > longest && fsutil.InsideByName(source, nodedirs.Resolve(path)) {
 			found = &c.Mounts[i]
 			longest = len(source)
 		}

@@ -13,6 +13,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 )
 
 // detachedMarker appears in the name of a detached home.
@@ -135,6 +136,6 @@ func (r *Record) isUnrelatedEntry(name string) bool {
 	}
 	entry := filepath.Join(nodedirs.Resolve(r.Home), name)
 	return slices.ContainsFunc([]string{r.Data, r.Config}, func(path string) bool {
-		return nodedirs.Within(nodedirs.Resolve(path), entry)
+		return fsutil.InsideByName(entry, nodedirs.Resolve(path))
 	})
 }

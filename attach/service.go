@@ -60,7 +60,7 @@ func (v service) writableDirs() []string {
 		if otherPoint, _ := v.proc.Mount(other); otherPoint != point {
 			continue
 		}
-		for !nodedirs.Within(other, parent) {
+		for !fsutil.InsideByName(parent, other) {
 			parent = filepath.Dir(parent)
 		}
 		all = append(all, parent)
@@ -73,7 +73,7 @@ func (v service) outermost(dirs []string) (kept []string) {
 	for _, dir := range dirs {
 		point, _ := v.proc.Mount(dir)
 		covers := func(other string) bool {
-			return other != dir && nodedirs.Within(dir, other) && (point == "" || nodedirs.Within(other, point))
+			return other != dir && fsutil.InsideByName(other, dir) && (point == "" || fsutil.InsideByName(point, other))
 		}
 		if !slices.Contains(kept, dir) && !slices.ContainsFunc(dirs, covers) {
 			kept = append(kept, dir)
@@ -118,7 +118,7 @@ func (v service) paths() (all []string) {
 func (v service) sandbox() (all []directive) {
 	uses := func(dirs ...string) bool {
 		return slices.ContainsFunc(v.paths(), func(path string) bool {
-			return slices.ContainsFunc(dirs, func(dir string) bool { return nodedirs.Within(path, dir) })
+			return slices.ContainsFunc(dirs, func(dir string) bool { return fsutil.InsideByName(dir, path) })
 		})
 	}
 	writable := v.writableDirs()
@@ -149,7 +149,7 @@ func (v service) volatileDirs() (all []string) {
 	for _, dir := range v.writableDirs() {
 		_, inMemory := v.proc.Mount(dir)
 		info, err := os.Stat(dir)
-		if err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || nodedirs.Within(dir, "/tmp")) {
+		if err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || fsutil.InsideByName("/tmp", dir)) {
 			all = append(all, dir)
 		}
 	}
@@ -279,7 +279,9 @@ func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string
 		}
 	}
 	for _, dir := range dirs {
-		inRuntime := func(name string) bool { return nodedirs.Within(nodedirs.Resolve(dir), filepath.Join("/run", name)) }
+		inRuntime := func(name string) bool {
+			return fsutil.InsideByName(filepath.Join("/run", name), nodedirs.Resolve(dir))
+		}
 		switch problem := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
 		case slices.ContainsFunc(runtime, inRuntime):
 			return &Problem{problem, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; no restart is needed"}

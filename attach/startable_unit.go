@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 )
 
 const startProperties = "LoadState,FragmentPath,NeedDaemonReload,Transient,RefuseManualStart,Requires,BindsTo," +
@@ -108,7 +108,7 @@ func checkUnitFiles(name, shown string) error {
 		return checkExists(u["RootDirectory"]+u["RootImage"], hint)
 	}
 	dir := u["WorkingDirectory"]
-	if filepath.IsAbs(dir) && !nodedirs.Within(dir, "/run") { // systemd creates a runtime directory at each start
+	if filepath.IsAbs(dir) && !fsutil.InsideByName("/run", dir) { // systemd creates a runtime directory at each start
 		if err := checkExists(dir, hint); err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"roundtable/attach/internal/shell"
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 )
 
 // startTarget returns a copy of the record whose owner is the unit or container that the start command starts, and the
@@ -87,7 +87,7 @@ func unknownOptions(o Owner, err error) error {
 func (c *container) hostFiles(word string, dirs []string) []string {
 	files := candidates(word, dirs)
 	for _, m := range c.Mounts {
-		if filepath.IsAbs(word) && m.Destination != "" && nodedirs.Within(word, m.Destination) {
+		if filepath.IsAbs(word) && m.Destination != "" && fsutil.InsideByName(m.Destination, word) {
 			files = append(files, filepath.Join(m.Source, strings.TrimPrefix(word, m.Destination)))
 		}
 	}

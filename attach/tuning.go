@@ -13,6 +13,7 @@ import (
 
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/netaddr"
 	"roundtable/node"
 	"roundtable/node/running"
@@ -217,7 +218,7 @@ func (p *Plan) environ() []string {
 func (t *tuner) log(old running.Tuning) {
 	t.settings.change("nodeos' log: now part of the manager's log, with a different line prefix; " +
 		"see the manual, The lines of nodeos")
-	if filepath.IsAbs(old.Log) && !nodedirs.Within(old.Log, "/dev") {
+	if filepath.IsAbs(old.Log) && !fsutil.InsideByName("/dev", old.Log) {
 		t.settings.drop("the log file %s, which will no longer be written", old.Log)
 	}
 }

@@ -41,11 +41,11 @@ func (u Unit) Denies(path string, write bool) error {
 	mounted := u.listsPath(target, "BindPaths") || (!write && u.listsPath(target, "BindReadOnlyPaths"))
 	inAny := func(dirs []string) bool {
 		return slices.ContainsFunc(dirs, func(dir string) bool {
-			return nodedirs.Within(path, dir) || nodedirs.Within(target, dir)
+			return fsutil.InsideByName(dir, path) || fsutil.InsideByName(dir, target)
 		})
 	}
 	protectHome := u["ProtectHome"]
-	inProtectedSystem := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev")
+	inProtectedSystem := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !fsutil.InsideByName("/dev", target)
 	inProtectedHome := protectHome == "read-only" && inAny(userHomes)
 	readOnly := inProtectedSystem || inProtectedHome
 	switch {
@@ -53,7 +53,7 @@ func (u Unit) Denies(path string, write bool) error {
 		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
 	case mounted:
 	case u.listsPath(target, "InaccessiblePaths"),
-		nodedirs.Within(target, instance.HomesDir) && !u.listsPath(target, "StateDirectory"):
+		fsutil.InsideByName(instance.HomesDir, target) && !u.listsPath(target, "StateDirectory"):
 		return &Problem{"the unit hides " + path + " from the service", "move it into this instance's home"}
 	case inAny(sharedTemp) && u["PrivateTmp"] == "yes":
 		return &Problem{"PrivateTmp hides " + path + " from the service", "move it out of the temporary folder"}
@@ -81,7 +81,7 @@ func (u Unit) listsPath(path, property string) bool {
 		if property == "StateDirectory" {
 			dir = filepath.Join("/var/lib", parts[0])
 		}
-		if nodedirs.Within(path, nodedirs.Resolve(dir)) {
+		if fsutil.InsideByName(nodedirs.Resolve(dir), path) {
 			return true
 		}
 	}

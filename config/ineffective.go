@@ -42,7 +42,7 @@ func (c *Config) checkReaderStore(found *problems) {
 	if !c.Manager.Reader {
 		return
 	}
-	c.checkReaderFolder(found, userpath.NamedInside)
+	c.checkReaderFolder(found, userpath.InsideByLinksOfDir)
 	if err := s3params.Check(c.Reader.Store); err != nil {
 		found.add(c, "reader.store", "correct this parameter: the store cannot be opened with it", "%v", err)
 	}
@@ -57,7 +57,7 @@ func (c *Config) checkRepositoryUse(found *problems) {
 	}
 	for _, name := range b.RepositoryNames() {
 		u, err := url.Parse(b.Repositories[name].URL)
-		if err == nil && u.Scheme == "file" && userpath.NamedInside(c.Node.DataDir, u.Path) {
+		if err == nil && u.Scheme == "file" && userpath.InsideByLinksOfDir(c.Node.DataDir, u.Path) {
 			found.add(c, repositoriesKey+"."+name+".url", "keep backups in a folder of their own, best on another disk",
 				"is inside the node's data directory, so it would be lost together with the data")
 		}
@@ -74,8 +74,3 @@ func (c *Config) checkGenesisIsAFile(found *problems) {
 // Validation compares paths by name, as earlier releases did. What only links reveal is left to Ineffective.
 
 func sameName(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) }
-
-func insideByName(dir, path string) bool {
-	name, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(name)
-}

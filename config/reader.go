@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"roundtable/backup/store"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/netaddr"
 )
 
@@ -98,7 +99,7 @@ func (c *Config) checkReader(found *problems) {
 		return
 	}
 	c.checkReaderRole(found)
-	c.checkReaderFolder(found, insideByName)
+	c.checkReaderFolder(found, fsutil.InsideByName)
 	c.checkReaderAccess(found)
 	r := c.Reader
 	c.checkStoreURL(found, "reader.store", r.Store)

@@ -14,6 +14,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/spec"
@@ -74,12 +75,12 @@ func scriptsOf(job spec.Job, dir string) []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(job.Command.Run, job.Command.Remove), func(arg string) bool {
-		return !userpath.NamedInside(dir, arg) || isUnder(arg, job.Command.Write...)
+		return !userpath.InsideByLinksOfDir(dir, arg) || isUnder(arg, job.Command.Write...)
 	})
 }
 
 func isUnder(path string, dirs ...string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path+"/", filepath.Clean(dir)+"/") })
+	return slices.ContainsFunc(dirs, func(dir string) bool { return fsutil.InsideByName(dir, path) })
 }
 
 // chainRefusesJobKeys checks this member's keys against the permissions on the chain.

@@ -234,8 +234,8 @@ func checkReportFile(flag, file, dir string) error {
 // willBeCreated reports whether creating dir, which may be "", also creates folder.
 func willBeCreated(folder, dir string) bool {
 	current, _ := os.Getwd() // if it is unknown, relative paths stay relative
-	below, err := filepath.Rel(fsutil.Resolve(fsutil.Under(current, folder)), fsutil.Resolve(fsutil.Under(current, dir)))
-	return dir != "" && err == nil && filepath.IsLocal(below)
+	folder = fsutil.Resolve(fsutil.Under(current, folder))
+	return dir != "" && fsutil.InsideByName(folder, fsutil.Resolve(fsutil.Under(current, dir)))
 }
 
 // writeReport writes a report to file, unless file is "".

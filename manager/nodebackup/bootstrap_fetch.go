@@ -13,8 +13,8 @@ import (
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hang"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
@@ -98,7 +98,7 @@ func (s *starter) dropFetched(keep ...string) {
 		path := s.paths.Data(nodedata.StagingFolder, name)
 		ofBootstrap := name == downloadFolder || name == bootstrapFolder || strings.HasPrefix(name, bootstrapFolder+"-")
 		ofOperation := nodedata.Exists(s.paths.Journal(operationsFolder, name))
-		if !ofBootstrap || ofOperation || slices.Contains(keep, path) || nodedirs.Within(swap.Staging, path) {
+		if !ofBootstrap || ofOperation || slices.Contains(keep, path) || fsutil.InsideByName(path, swap.Staging) {
 			continue
 		}
 		if err := os.RemoveAll(path); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -78,7 +79,7 @@ func (s *starter) missingMountReason() string {
 	recordPath := nodedirs.Resolve(s.mountsPath())
 	for _, folder := range s.chainFolders() {
 		was, known := record.of(folder)
-		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
+		copied := fsutil.InsideByName(was.Mount, recordPath) // the record is on that file system, so the home has moved
 		if known && !copied && was.isUnmounted(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; mount it and restart the service, "+
 				"or to continue without its data, delete %s", was.Mount, s.mountsPath())
@@ -99,7 +100,7 @@ func (s *starter) leavesDataBehind(folder string, was folderMount) bool {
 		return false
 	}
 	c := s.cfg()
-	isNamed := func(dir string) bool { return nodedirs.Within(was.Real, nodedirs.Under(c.Manager.Home, dir)) }
+	isNamed := func(dir string) bool { return fsutil.InsideByName(nodedirs.Under(c.Manager.Home, dir), was.Real) }
 	if slices.ContainsFunc(c.Node.GiveUpDirs, isNamed) {
 		return false
 	}
@@ -113,7 +114,7 @@ func (was folderMount) isUnmounted(folder string, mounts nodedirs.Mounts) bool {
 		return false // a symlink was changed
 	}
 	now, found := mounts.PointOf(was.Real)
-	return found && now != was.Mount && nodedirs.Within(was.Mount, now) && !hasFiles(was.Real)
+	return found && now != was.Mount && fsutil.InsideByName(now, was.Mount) && !hasFiles(was.Real)
 }
 
 // hasFiles reports whether there is a file below a folder, which may be a link. A missing folder has none.

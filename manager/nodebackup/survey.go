@@ -2,7 +2,6 @@ package nodebackup
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/cluster/control/operations"
@@ -10,6 +9,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodeformat"
 	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 )
@@ -51,7 +51,8 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	for _, file := range v.snapshots() {
 		snapshot := v.logs.candidate(file)
 		if file.Path != v.paths.BootSnapshot() { // that file's mtime is just its download time
-			snapshot.Made, snapshot.Own = modTime(file.Path), strings.HasPrefix(file.Path, v.paths.LocalFolder()+"/")
+			snapshot.Made = modTime(file.Path)
+			snapshot.Own = fsutil.InsideByName(v.paths.LocalFolder(), file.Path)
 		}
 		f.Snapshots = append(f.Snapshots, snapshot)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -49,7 +49,8 @@ func (b *backups) checkVolumeSnapshot(folder string) error {
 			break
 		}
 		var target string
-		if target, err = filepath.EvalSymlinks(filepath.Join(folder, f)); err == nil && !nodedirs.Within(target, top) {
+		target, err = filepath.EvalSymlinks(filepath.Join(folder, f))
+		if err == nil && !fsutil.InsideByName(top, target) {
 			err = fmt.Errorf("%s links to %s, outside the snapshot", f, target)
 		}
 	}

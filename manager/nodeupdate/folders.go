@@ -92,7 +92,7 @@ func (u *Updater) checkFolders(c configuration, v version) error {
 func withDataDirAsOne(last, next nodedirs.Stores, moves []nodedirs.Move) []nodedirs.Move {
 	oldData := last["data-dir"]
 	newData := next["data-dir"]
-	isInside := func(m nodedirs.Move) bool { return nodedirs.Within(m.From, oldData) }
+	isInside := func(m nodedirs.Move) bool { return fsutil.InsideByName(oldData, m.From) }
 	i := slices.IndexFunc(moves, isInside)
 	if i < 0 || fsutil.SamePath(oldData, newData) {
 		return moves

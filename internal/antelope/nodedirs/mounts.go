@@ -74,7 +74,8 @@ func ReadMounts(file string) (Mounts, error) {
 // Of returns the mount that contains a path, which must be absolute and resolved: see [Resolve].
 func (all Mounts) Of(path string) (mount Mount, found bool) {
 	for _, m := range all {
-		if Within(path, m.Point) && len(m.Point) >= len(mount.Point) { // a later mount hides an earlier one
+		// a later mount hides an earlier one
+		if fsutil.InsideByName(m.Point, path) && len(m.Point) >= len(mount.Point) {
 			mount = m
 			found = true
 		}
@@ -89,7 +90,7 @@ func (all Mounts) PointOf(path string) (point string, found bool) {
 	for _, outer := range all {
 		inside, _ := filepath.Rel(outer.Point, mount.Point) // both are absolute
 		sameFolder := outer.Device == mount.Device && filepath.Join(outer.Root, inside) == mount.Root
-		if sameFolder && Within(mount.Point, outer.Point) {
+		if sameFolder && fsutil.InsideByName(outer.Point, mount.Point) {
 			mount = outer
 		}
 	}

@@ -13,11 +13,6 @@ import (
 // Under returns the path that nodeos finds for path, starting in dir unless path is absolute: see [fsutil.Under].
 func Under(dir, path string) string { return fsutil.Under(dir, path) }
 
-// Within reports whether a clean path is dir or is below it. It compares names only: see [Resolve].
-func Within(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
-}
-
 // Resolve follows the symbolic links in the existing part of a path.
 func Resolve(path string) string { return fsutil.Resolve(path) }
 

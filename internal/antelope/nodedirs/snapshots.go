@@ -27,7 +27,7 @@ func SnapshotsToCreate(d Dirs) (string, error) {
 	if fsutil.IsLink(dir) {
 		return "", fmt.Errorf("snapshots-dir: %s is a link that leads nowhere", dir)
 	}
-	if Within(dir, d.Data) { // the manager creates that folder, if it is missing
+	if fsutil.InsideByName(d.Data, dir) { // the manager creates that folder, if it is missing
 		return dir, nil
 	}
 	parent := filepath.Dir(dir)

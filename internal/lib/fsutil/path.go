@@ -29,6 +29,17 @@ func Under(dir, path string) string {
 	return found
 }
 
+// InsideByName reports whether path is dir or lies below it. It compares the cleaned names and never asks the file
+// system, so it knows nothing of links: see [Resolve]. An empty path names nothing. On error, as when only one of the
+// two is absolute, it returns false.
+func InsideByName(dir, path string) bool {
+	if dir == "" || path == "" {
+		return false
+	}
+	name, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(name)
+}
+
 // IsLink reports whether a path is known to be a symbolic link, whether or not its target exists. On error it returns
 // false; whoever then uses the path gets the same error.
 func IsLink(path string) bool {

@@ -57,3 +57,28 @@ func TestSamePathComparesWhatPathsName(t *testing.T) {
 		}
 	}
 }
+
+func TestInsideByName(t *testing.T) {
+	for _, c := range []struct {
+		dir, path string
+		want      bool
+	}{
+		{"/data", "/data", true},
+		{"/data", "/data/blocks/log", true},
+		{"/data/", "/data", true},
+		{"/data", "/data/..blocks", true},
+		{"/", "/data", true},
+		{"data", "data/blocks", true},
+		{"/data/blocks", "/data", false},
+		{"/data", "/database", false},
+		{"/data", "/data/../etc", false},
+		{"/data", "data/blocks", false},
+		{"", "/data", false},
+		{"", "data", false},
+		{".", "", false},
+	} {
+		if got := InsideByName(c.dir, c.path); got != c.want {
+			t.Errorf("InsideByName(%q, %q) = %v, want %v", c.dir, c.path, got, c.want)
+		}
+	}
+}

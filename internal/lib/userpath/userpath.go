@@ -101,18 +101,16 @@ func Inside(dir, path string) (name string, inside bool) {
 	return name, inside
 }
 
-// IsInside is Inside without the name.
-func IsInside(dir, path string) bool {
+// InsideByLinks is Inside without the name.
+func InsideByLinks(dir, path string) bool {
 	_, inside := Inside(dir, path)
 	return inside
 }
 
-// NamedInside is like IsInside, but follows only the links of dir. It never touches path, so that a manager can ask
-// about a network share that hangs.
-func NamedInside(dir, path string) bool {
-	_, byName := below(dir, path)
-	_, inTarget := below(fsutil.Resolve(dir), path)
-	return byName || inTarget
+// InsideByLinksOfDir is like InsideByLinks, but follows only the links of dir. It never touches path, so that a manager
+// can ask about a network share that hangs.
+func InsideByLinksOfDir(dir, path string) bool {
+	return fsutil.InsideByName(dir, path) || fsutil.InsideByName(fsutil.Resolve(dir), path)
 }
 
 func below(dir, path string) (string, bool) {

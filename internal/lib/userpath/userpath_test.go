@@ -81,3 +81,29 @@ func TestInside(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichLinksAreFollowed(t *testing.T) {
+	top := fsutil.Resolve(t.TempDir())
+	if err := os.Mkdir(top+"/disk", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink("disk", top+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		dir, path             string
+		byLinks, byLinksOfDir bool
+	}{
+		{"/link", "/link/file", true, true},
+		{"/link", "/disk/file", true, true},
+		{"/disk", "/link/file", true, false},
+		{"/disk", "/other/file", false, false},
+	} {
+		if got := InsideByLinks(top+c.dir, top+c.path); got != c.byLinks {
+			t.Errorf("InsideByLinks(%q, %q) = %v", c.dir, c.path, got)
+		}
+		if got := InsideByLinksOfDir(top+c.dir, top+c.path); got != c.byLinksOfDir {
+			t.Errorf("InsideByLinksOfDir(%q, %q) = %v", c.dir, c.path, got)
+		}
+	}
+}

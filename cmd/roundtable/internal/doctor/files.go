@@ -165,8 +165,12 @@ func (e *exam) accessFix(who string, denied []string) string {
 	}
 	var dirs []string
 	for _, dir := range e.dirsToWrite() {
-		covers := func(path string) bool { return within(path, dir) || within(dir, path) }
-		if slices.ContainsFunc(denied, covers) && !slices.ContainsFunc(dirs, func(d string) bool { return within(dir, d) }) {
+		covers := func(path string) bool {
+			return userpath.InsideByLinks(dir, path) || userpath.InsideByLinks(path, dir)
+		}
+		if slices.ContainsFunc(denied, covers) && !slices.ContainsFunc(dirs, func(d string) bool {
+			return userpath.InsideByLinks(d, dir)
+		}) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -176,5 +180,3 @@ func (e *exam) accessFix(who string, denied []string) string {
 	list := strings.Join(dirs, " ")
 	return fmt.Sprintf("mkdir -p %s && chown -R %s: %[1]s", list, who)
 }
-
-func within(path, dir string) bool { return userpath.IsInside(dir, path) }

@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/userpath"
 )
 
 // Sandbox is what confines a home's manager. Commands run outside it, so a path that works for them may still be hidden
@@ -122,7 +123,8 @@ func repositoryPaths(r config.Repository) (used []usedPath) {
 func (s Sandbox) scratchPaths(c *config.Config) []usedPath {
 	dir := c.Backup.Scratch
 	// Only the manager uses its scratch files, so its own copy of a temporary folder will do.
-	inPrivateTmp := s.unit["PrivateTmp"] == "yes" && (within(dir, "/tmp") || within(dir, "/var/tmp"))
+	inTmp := userpath.InsideByLinks("/tmp", dir) || userpath.InsideByLinks("/var/tmp", dir)
+	inPrivateTmp := s.unit["PrivateTmp"] == "yes" && inTmp
 	if !c.HasNode() || inPrivateTmp {
 		return nil
 	}
@@ -133,7 +135,7 @@ func (s Sandbox) scratchPaths(c *config.Config) []usedPath {
 func (s Sandbox) denials(paths []usedPath) (errs []error) {
 	var denied []string
 	for _, p := range paths {
-		if slices.ContainsFunc(denied, func(dir string) bool { return within(p.path, dir) }) {
+		if slices.ContainsFunc(denied, func(dir string) bool { return userpath.InsideByLinks(dir, p.path) }) {
 			continue
 		}
 		if err := s.denies(p); err != nil {

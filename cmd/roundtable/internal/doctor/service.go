@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/userpath"
 	"roundtable/manager"
 )
 
@@ -110,7 +111,9 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 		case errors.Is(err, fs.ErrNotExist):
 			l.fail(fix, "%s cannot start while %s is missing", name.Unit(), dir)
 		case dir == "/tmp", dir == "/var/tmp":
-		case !slices.ContainsFunc(e.dirsToWrite(), func(needed string) bool { return within(needed, dir) }):
+		case !slices.ContainsFunc(e.dirsToWrite(), func(needed string) bool {
+			return userpath.InsideByLinks(dir, needed)
+		}):
 			l.warn(fix, "%s would not start without %s, although production does not need it", name.Unit(), dir)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/node"
@@ -75,7 +76,8 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	}
 	for _, arg := range p.Args[1:] {
 		info, err := os.Stat(arg)
-		if err == nil && info.Mode().IsRegular() && (nodedirs.Within(arg, g.Jobs) || nodedirs.Within(arg, jobs)) {
+		inJobs := fsutil.InsideByName(g.Jobs, arg) || fsutil.InsideByName(jobs, arg)
+		if err == nil && info.Mode().IsRegular() && filepath.IsAbs(arg) && inJobs {
 			r.grantRead(nodedirs.Resolve(arg))
 		}
 	}
@@ -95,7 +97,7 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	own := nodedirs.Resolve(p.Dir)
 	for _, path := range append([]string{p.Program}, c.Read...) {
 		switch target := nodedirs.Resolve(path); {
-		case nodedirs.Within(target, own):
+		case fsutil.InsideByName(own, target):
 		case r.isSecret(target):
 			return fmt.Errorf("a command may not read %s, which is among the manager's own files and keys; "+
 				"put what it needs into the jobs folder", path)
@@ -105,8 +107,10 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	}
 	for _, path := range c.Write {
 		target := nodedirs.Resolve(path)
-		overlaps := func(other string) bool { return nodedirs.Within(other, target) || nodedirs.Within(target, other) }
-		if nodedirs.Within(target, own) {
+		overlaps := func(other string) bool {
+			return fsutil.InsideByName(target, other) || fsutil.InsideByName(other, target)
+		}
+		if fsutil.InsideByName(own, target) {
 			continue
 		}
 		if slices.ContainsFunc(r.secrets, overlaps) || slices.ContainsFunc(r.shared, overlaps) {
@@ -124,8 +128,8 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 // isSecret reports whether a path is a secret or lies inside one, and is not in a shared subfolder.
 func (r *ruleList) isSecret(path string) bool {
 	return slices.ContainsFunc(r.secrets, func(secret string) bool {
-		return nodedirs.Within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
-			return shared != secret && nodedirs.Within(shared, secret) && nodedirs.Within(path, shared)
+		return fsutil.InsideByName(secret, path) && !slices.ContainsFunc(r.shared, func(shared string) bool {
+			return shared != secret && fsutil.InsideByName(secret, shared) && fsutil.InsideByName(shared, path)
 		})
 	})
 }
@@ -136,10 +140,10 @@ func (r *ruleList) grantRead(path string) {
 	if r.isSecret(path) {
 		return
 	}
-	split := nodedirs.Within(r.jobs, path)
+	split := fsutil.InsideByName(path, r.jobs)
 	listable := true
 	for _, secret := range r.secrets {
-		if nodedirs.Within(secret, path) {
+		if fsutil.InsideByName(path, secret) {
 			info, err := os.Stat(secret)
 			split, listable = true, listable && (err != nil || !info.IsDir())
 		}
@@ -166,7 +170,9 @@ func keyFiles(jobs string, requested []string) (found []string) {
 		requested[i] = nodedirs.Resolve(path)
 	}
 	_ = filepath.WalkDir(jobs, func(path string, e fs.DirEntry, err error) error {
-		overlaps := func(other string) bool { return nodedirs.Within(path, other) || nodedirs.Within(other, path) }
+		overlaps := func(other string) bool {
+			return fsutil.InsideByName(other, path) || fsutil.InsideByName(path, other)
+		}
 		switch {
 		case err != nil:
 			return nil //nolint:nilerr // if the manager cannot list it, a command cannot read it

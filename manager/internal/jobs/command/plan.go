@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/textfile"
 )
@@ -101,7 +102,7 @@ func (p plan) checkScript() error {
 func (p plan) mayRead(file string) bool {
 	target := nodedirs.Resolve(file)
 	return Unconfined() != "" || slices.ContainsFunc(p.Rules, func(r rule) bool {
-		return r.Access&accessRead == accessRead && nodedirs.Within(target, r.Path)
+		return r.Access&accessRead == accessRead && fsutil.InsideByName(r.Path, target)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 )
 
 // lookUp reports whether there is anything at a path. It does not follow symlinks.
@@ -35,8 +36,8 @@ func Exists(path string) bool {
 	return err == nil
 }
 
-// within reports whether a path is below a folder, and not the folder itself.
-func within(path, folder string) bool { return path != folder && nodedirs.Within(path, folder) }
+// isBelow reports whether a path is inside dir by name, and is not dir itself.
+func isBelow(dir, path string) bool { return path != dir && fsutil.InsideByName(dir, path) }
 
 // file is any directory entry other than a folder. Symlinks are not followed.
 type file struct {

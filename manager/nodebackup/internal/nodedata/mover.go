@@ -96,7 +96,7 @@ func (m *Mover) MakeFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil { // the mode nodeos gives its own folders
 		return err
 	}
-	for at := dir; within(at, m.paths.Data()); {
+	for at := dir; isBelow(m.paths.Data(), at); {
 		at = filepath.Dir(at)
 		if err := m.sync(at); err != nil {
 			return err

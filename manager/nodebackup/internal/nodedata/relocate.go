@@ -44,7 +44,7 @@ func (m *Mover) rebase(s *Swap) {
 	from := filepath.Dir(filepath.Dir(s.Aside))
 	to := m.paths.Data()
 	home := m.paths.Config().Manager.Home
-	if within(to, home) {
+	if isBelow(home, to) {
 		if formerHome, ok := strings.CutSuffix(from, strings.TrimPrefix(to, home)); ok {
 			from = formerHome
 			to = home

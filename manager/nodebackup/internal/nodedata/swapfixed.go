@@ -40,7 +40,8 @@ func (p Paths) foldersByName() map[string]string {
 	if !fsutil.SamePath(d.RetainedBlocks, d.Blocks) {
 		folders[retainedFolder] = d.RetainedBlocks
 	}
-	if d.RetainedHistory != "" && !nodedirs.Within(nodedirs.Resolve(d.RetainedHistory), nodedirs.Resolve(d.StateHistory)) {
+	if d.RetainedHistory != "" &&
+		!fsutil.InsideByName(nodedirs.Resolve(d.StateHistory), nodedirs.Resolve(d.RetainedHistory)) {
 		folders[retainedHistoryFolder] = d.RetainedHistory
 	}
 	return folders
@@ -82,7 +83,7 @@ func (m *Mover) recordFixedFolders(s *Swap) {
 		all, _ := contentsOf(dir) // the move will report any error
 		own, _ := s.contents(name, resolved)
 		// A spared folder may be created later, even by the swap itself.
-		enclosesSpared := slices.ContainsFunc(s.Spared, func(spared string) bool { return within(spared, resolved) })
+		enclosesSpared := slices.ContainsFunc(s.Spared, func(spared string) bool { return isBelow(resolved, spared) })
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) || enclosesSpared {
 			s.markFixed(name, resolved)
 		}
@@ -123,7 +124,7 @@ func (s *Swap) contents(name, dir string) ([]string, error) {
 	return slices.DeleteFunc(list, func(entry string) bool {
 		path := filepath.Join(dir, entry)
 		return entry == "lost+found" || (onlyState && !node.IsStateFile(entry)) ||
-			slices.ContainsFunc(s.Spared, func(spared string) bool { return spared == path || within(spared, path) })
+			slices.ContainsFunc(s.Spared, func(spared string) bool { return spared == path || isBelow(path, spared) })
 	}), err
 }
 
