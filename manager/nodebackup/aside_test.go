@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodeupdate"
@@ -240,11 +241,12 @@ func TestRescueMovesOnlyTheState(t *testing.T) {
 		d.must(errors.Join(err, d.data.Settle()))
 		d.expire()
 		for _, name := range others {
-			if !nodedata.Exists(d.paths.Data(dir, name)) {
+			if !fsutil.IsPresent(d.paths.Data(dir, name)) {
 				t.Errorf("state-dir %s: %s has moved", dir, name)
 			}
 		}
-		if d.has("shared_memory.bin") || !nodedata.Exists(d.paths.Data("blocks", "blocks.log")) || d.Kept().Folders > 0 {
+		if d.has("shared_memory.bin") ||
+			!fsutil.IsPresent(d.paths.Data("blocks", "blocks.log")) || d.Kept().Folders > 0 {
 			t.Errorf("state-dir %s: files %v", dir, filesIn(d.paths.Data()))
 		}
 	}
@@ -258,7 +260,7 @@ func TestRepeatedlyFailingFirstStart(t *testing.T) {
 		Detail: "unable to find index for eosio::chain::database_header_object in read only database"}
 	for n, exit := range []node.Exit{failedFirstStart, failedFirstStart, noIndex} {
 		d.put("state/shared_memory.bin", "never loads")
-		if again, _ := d.Rescue(exit); !again || nodedata.Exists(d.paths.Data("state", "shared_memory.bin")) {
+		if again, _ := d.Rescue(exit); !again || fsutil.IsPresent(d.paths.Data("state", "shared_memory.bin")) {
 			t.Fatalf("failure %d is not cleared", n+1)
 		}
 	}
@@ -286,7 +288,7 @@ func TestADirtyStateWithoutBlocksIsNoData(t *testing.T) {
 			d.putLog("blocks/blocks", "a", 5, c.lastBlock)
 		}
 		again, _ := d.Rescue(node.Exit{Cause: node.CauseDirty, Code: 2})
-		if cleared := !nodedata.Exists(d.paths.Data("state", "shared_memory.bin")); again != c.want || cleared != c.want {
+		if cleared := !fsutil.IsPresent(d.paths.Data("state", "shared_memory.bin")); again != c.want || cleared != c.want {
 			t.Errorf("%s: got restart = %t and cleared = %t, want %t", name, again, cleared, c.want)
 		}
 	}
@@ -300,7 +302,7 @@ func TestADirtyStateStaysIfTheSettingsAreUnknown(t *testing.T) {
 	d.starter.rememberOneOffs(oneOffArgs)
 	d.put("state/shared_memory.bin", "dirty")
 	again, _ := d.Rescue(node.Exit{Cause: node.CauseDirty, Code: 2})
-	kept := nodedata.Exists(d.paths.Data("state", "shared_memory.bin"))
+	kept := fsutil.IsPresent(d.paths.Data("state", "shared_memory.bin"))
 	if again || !kept {
 		t.Errorf("got restart = %t and kept = %t, want the node to stay down with its state", again, kept)
 	}

@@ -18,6 +18,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -334,7 +335,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
 	b.step("nodeos made it")
-	if path := filepath.Join(layout.Snapshots, filepath.Base(s.Path)); nodedata.Exists(path) {
+	if path := filepath.Join(layout.Snapshots, filepath.Base(s.Path)); fsutil.IsPresent(path) {
 		s.Path = path // nodeos' own spelling may contain ".."
 	}
 	if !hasFileNamed(existing, s.Path) && !isScheduled(scheduled, s) {

@@ -97,7 +97,7 @@ func (s *starter) dropFetched(keep ...string) {
 	for _, name := range nodedata.Subfolders(s.paths.Data(nodedata.StagingFolder)) {
 		path := s.paths.Data(nodedata.StagingFolder, name)
 		ofBootstrap := name == downloadFolder || name == bootstrapFolder || strings.HasPrefix(name, bootstrapFolder+"-")
-		ofOperation := nodedata.Exists(s.paths.Journal(operationsFolder, name))
+		ofOperation := !fsutil.IsMissing(s.paths.Journal(operationsFolder, name))
 		if !ofBootstrap || ofOperation || slices.Contains(keep, path) || fsutil.InsideByName(path, swap.Staging) {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -54,7 +55,7 @@ func (s *starter) checkSameChain(data initialData) error {
 
 // checkReplacesBootSnapshot keeps a snapshot that install would refuse from overwriting the previous one.
 func (s *starter) checkReplacesBootSnapshot(path string) error {
-	if !nodedata.Exists(s.paths.BootSnapshot()) {
+	if fsutil.IsMissing(s.paths.BootSnapshot()) {
 		return nil
 	}
 	if l, err := readLogs(s.paths); err == nil && l.blocks.Empty() {

@@ -14,6 +14,7 @@ import (
 	"roundtable/download"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
@@ -95,7 +96,7 @@ func (u *unpacker) unpackOnce(
 	}
 	var err error
 	switch {
-	case last.ready != "" && nodedata.Exists(last.ready):
+	case last.ready != "" && fsutil.IsPresent(last.ready):
 	case last.defects > len(defectRetryDelays):
 		err = hint.Withf(last.defect, "it was downloaded %d times; correct [bootstrap], or try again with roundtable reload",
 			last.defects)

@@ -270,7 +270,7 @@ func TestPublishedSnapshots(t *testing.T) {
 				if b, err := os.ReadFile(got); err != nil || !bytes.Equal(b, want) {
 					t.Errorf("%s: %d bytes %v", from, len(b), err)
 				}
-				if nodedata.Exists(r.paths.Data(nodedata.StagingFolder, downloadFolder)) {
+				if fsutil.IsPresent(r.paths.Data(nodedata.StagingFolder, downloadFolder)) {
 					t.Error("the download is still there")
 				}
 			}
@@ -298,7 +298,7 @@ func TestPublishedSnapshots(t *testing.T) {
 			if _, err := r.starter.unpacker.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: url}); err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Error(err)
 			}
-			if nodedata.Exists(r.paths.BootSnapshot()) || nodedata.Exists(r.paths.BootSnapshot()+".part") {
+			if fsutil.IsPresent(r.paths.BootSnapshot()) || fsutil.IsPresent(r.paths.BootSnapshot()+".part") {
 				t.Error("something of it is there")
 			}
 			r = fetcher(t, 1<<30)

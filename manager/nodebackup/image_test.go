@@ -34,7 +34,7 @@ func (r *rig) states() map[string]node.State {
 // imageless fails if any part of an image is left.
 func (r *rig) imageless(what string) {
 	r.T.Helper()
-	if nodedata.Exists(r.runner.paths.Data(nodedata.ImageFolder)) {
+	if fsutil.IsPresent(r.runner.paths.Data(nodedata.ImageFolder)) {
 		left, _ := filepath.Glob(r.runner.paths.Data(nodedata.ImageFolder, "*", "*", "*"))
 		r.T.Errorf("%s: left of an image: %q", what, left)
 	}
@@ -142,7 +142,8 @@ func TestAnImageOfAnOperationThatEnds(t *testing.T) {
 	if err := v.Copy(ctx, first, quiet); !errors.Is(err, operations.ErrOver) {
 		t.Error(err)
 	}
-	if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != 2 || !nodedata.Exists(v.paths.Data(nodedata.ImageFolder, dataID)) {
+	if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != 2 ||
+		!fsutil.IsPresent(v.paths.Data(nodedata.ImageFolder, dataID)) {
 		t.Errorf("%s", st)
 	}
 	v.runJob = work
@@ -159,7 +160,9 @@ func TestAnImageOfAnOperationThatEnds(t *testing.T) {
 	if _, err := v.Store(t.Context(), second, quiet); !errors.Is(err, backup.ErrChanged) {
 		t.Error(err)
 	}
-	if err := v.Forget(t.Context(), func(id string) bool { return id == second.Backup }); err != nil || nodedata.Exists(v.paths.Data(nodedata.ImageFolder, dataID)) || !nodedata.Exists(v.paths.Data(nodedata.ImageFolder, second.Backup)) {
+	if err := v.Forget(t.Context(), func(id string) bool { return id == second.Backup }); err != nil ||
+		fsutil.IsPresent(v.paths.Data(nodedata.ImageFolder, dataID)) ||
+		!fsutil.IsPresent(v.paths.Data(nodedata.ImageFolder, second.Backup)) {
 		t.Errorf("what is needed: %q, %v", nodedata.Subfolders(v.paths.Data(nodedata.ImageFolder)), err)
 	}
 	if err := v.Forget(t.Context(), nobody); err != nil {

@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
@@ -94,7 +95,7 @@ func (b *backups) readJournal(path string) (*journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	if image := b.paths.Data(nodedata.ImageFolder, j.Backup); j.Image != "" && nodedata.Exists(image) {
+	if image := b.paths.Data(nodedata.ImageFolder, j.Backup); j.Image != "" && fsutil.IsPresent(image) {
 		if j.Folder == j.Image {
 			j.Folder = image
 		}
@@ -102,10 +103,10 @@ func (b *backups) readJournal(path string) (*journal, error) {
 	}
 	snapshots := b.paths.Layout().Snapshots
 	present := func(file string) string { return filepath.Join(snapshots, filepath.Base(file)) }
-	if j.File != "" && nodedata.Exists(present(j.File)) {
+	if j.File != "" && fsutil.IsPresent(present(j.File)) {
 		j.File = present(j.File)
 	}
-	if j.Stage == stageSnapshot && len(j.Files) == 1 && nodedata.Exists(present(j.Files[0])) {
+	if j.Stage == stageSnapshot && len(j.Files) == 1 && fsutil.IsPresent(present(j.Files[0])) {
 		j.setSnapshot(present(j.Files[0]))
 	}
 	return j, nil

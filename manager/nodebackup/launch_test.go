@@ -10,7 +10,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
 	"roundtable/test/poll"
@@ -144,7 +144,7 @@ func TestAutomaticRestoreKeepsTheBlockLog(t *testing.T) {
 		restore := task(uint64(2+op), fsm.KindRestore, "", shotID)
 		restore.Auto = true
 		r.restore(restore)
-		if c := r.nodeContents(); c.First == 1 != inPlace || nodedata.Exists(history) != inPlace {
+		if c := r.nodeContents(); c.First == 1 != inPlace || fsutil.IsPresent(history) != inPlace {
 			t.Errorf("in place: want %v, have %+v", inPlace, c)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
@@ -104,7 +105,7 @@ func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 		for _, path := range []string{
 			l.Blocks, l.State, filepath.Join(l.Blocks, "blocks.log"), filepath.Join(l.State, "shared_memory.bin"),
 		} {
-			if nodedata.Exists(path) && unix.Access(path, unix.R_OK|unix.W_OK) != nil {
+			if !fsutil.IsMissing(path) && unix.Access(path, unix.R_OK|unix.W_OK) != nil {
 				return "it cannot write to " + path + ": make the manager's user the owner of the data (chown -R)"
 			}
 		}

@@ -10,9 +10,9 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
-	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -147,8 +147,8 @@ func (s *starter) applicableOneOffs(all oneOffs, c node.Contents) (passed oneOff
 	defer s.mu.Unlock()
 	now := oneOffFacts{
 		data:            c,
-		snapshotMissing: nodedata.Missing(all.path(optSnapshot)),
-		genesisMissing:  nodedata.Missing(all.path(optGenesis)),
+		snapshotMissing: fsutil.IsMissing(all.path(optSnapshot)),
+		genesisMissing:  fsutil.IsMissing(all.path(optGenesis)),
 	}
 	var done []string
 	if s.replayRequest != "" {

@@ -2,8 +2,8 @@ package nodebackup
 
 import (
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/userpath"
-	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
 // withFilesInHome makes a relative --snapshot or --genesis-json start in the home, like any path in config.toml. nodeos
@@ -15,11 +15,11 @@ func withFilesInHome(home string, args []string) []string {
 			return value
 		}
 		file, err := nodeargs.Path(value)
-		if err != nil || nodedata.Exists(file) {
+		if err != nil || fsutil.IsPresent(file) { // the current folder may be closed to the manager
 			return value
 		}
 		inHome := userpath.InFile(home, file).Path
-		if !nodedata.Exists(inHome) {
+		if !fsutil.IsPresent(inHome) {
 			return value
 		}
 		changed = true

@@ -11,6 +11,7 @@ import (
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -26,7 +27,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	staging := b.paths.Data(nodedata.StagingFolder, t.Backup)
 	switch s, ok := b.data.Unsettled(); {
 	case ok && s.Operation == t.Operation, j.Stage == stageKept, j.Stage == stageReturned,
-		j.Stage == stageFetched && nodedata.Exists(staging):
+		j.Stage == stageFetched && fsutil.IsPresent(staging):
 		return nil // already fetched, or already in place
 	}
 	if l, _ := readLogs(b.paths); t.Auto && !l.accepts(t.Record) { // on error, l rejects every snapshot
@@ -178,7 +179,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backu
 // deleted to make room. The state may be deleted if it is dirty, or if it could be rebuilt after a failed restore.
 func (b *backups) planSpace(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
-	if snapshot == "" && !b.paths.SplitsBlockLog() && nodedata.Exists(filepath.Join(staging, "retained")) {
+	if snapshot == "" && !b.paths.SplitsBlockLog() && fsutil.IsPresent(filepath.Join(staging, "retained")) {
 		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
 			"set blocks-retained-dir, as on the member that made the backup")
 	}

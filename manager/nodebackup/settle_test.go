@@ -12,6 +12,7 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/fsm"
 	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -75,7 +76,7 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 	if info := r.head(0); info.HeadNum < made.Head || info.HeadNum >= before {
 		t.Errorf("#%d, it was #%d and was backed up at #%d", info.HeadNum, before, made.Head)
 	}
-	if nodedata.Exists(v.paths.Data(nodedata.StagingFolder, dataID)) {
+	if fsutil.IsPresent(v.paths.Data(nodedata.StagingFolder, dataID)) {
 		t.Error("what was fetched is still there")
 	}
 
@@ -90,7 +91,8 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 	if err := v.Forget(t.Context(), nobody); err != nil {
 		t.Error(err)
 	}
-	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.InPlace || r.Supervisor.Status().State != node.StateStarting || !nodedata.Exists(v.paths.Data(nodedata.StagingFolder, dataID)) {
+	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.InPlace || r.Supervisor.Status().State != node.StateStarting ||
+		!fsutil.IsPresent(v.paths.Data(nodedata.StagingFolder, dataID)) {
 		t.Fatalf("a node that starts was touched: %+v, %s", s, r.Supervisor.Status())
 	}
 	if err := r.Supervisor.Stop(t.Context()); err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -90,7 +90,7 @@ func TestBackupsOfANodeWithOtherFolders(t *testing.T) {
 	if head, c := r.head(0).HeadNum, r.nodeContents(); head < data.Head || head >= at || c.First != 1 {
 		t.Errorf("the data of #%d is at #%d: %+v", data.Head, head, c)
 	}
-	if !nodedata.Exists(stranger) || nodedata.Exists(r.runner.paths.Data("blocks")) {
+	if !fsutil.IsPresent(stranger) || fsutil.IsPresent(r.runner.paths.Data("blocks")) {
 		t.Error("the stranger's file was moved, or the blocks went to the data folder")
 	}
 }

@@ -235,7 +235,7 @@ func (d diskSpace) disk() source.Disk {
 // start reports the file.
 func (d diskSpace) unknownThreshold() bool {
 	c := d.paths.Config().Node
-	if nodedata.Exists(filepath.Join(c.ConfigDir, "config.ini")) {
+	if fsutil.IsPresent(filepath.Join(c.ConfigDir, "config.ini")) {
 		return false
 	}
 	file, _ := d.paths.Config().Template()

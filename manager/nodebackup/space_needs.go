@@ -91,7 +91,7 @@ func (d diskSpace) checkPlacement(staging string) error {
 // checkSecondState returns an error if the state built from a snapshot of this size would not fit beside the current
 // one. If snapshot is 0, it assumes the current state's size.
 func (d diskSpace) checkSecondState(snapshot int64) error {
-	if !nodedata.Exists(d.stateFile()) {
+	if fsutil.IsMissing(d.stateFile()) {
 		return nil
 	}
 	bytes, _ := d.state().builtFrom(snapshot, d.ownSnapshotSize())

@@ -100,7 +100,7 @@ func (v survey) localPlan(tried []string) startplan.Plan {
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
 	hasRun := !v.logs.blocks.Empty() || len(v.bootstrapRecord.Applied) > 0 ||
-		nodedata.Exists(v.paths.Journal(stateSizeFile))
+		fsutil.IsPresent(v.paths.Journal(stateSizeFile))
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
@@ -172,7 +172,7 @@ func (v survey) initialSource() startplan.Initial {
 	case source.IsURL(b.Snapshot):
 		named.Made = assumedTime
 	default:
-		named.Made, gone = modTime(b.Snapshot), nodedata.Missing(b.Snapshot)
+		named.Made, gone = modTime(b.Snapshot), fsutil.IsMissing(b.Snapshot)
 	}
 	switch {
 	case sourceLabel(b) != "" && (named.New || (!gone && !b.Latest)):

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -125,7 +126,7 @@ func (v survey) replayIgnoresSnapshot() bool {
 	isIgnored := func(path string) bool {
 		return nodedata.SnapshotID(path) == "" && !v.failed.has(v.now, path) && v.snapshotDefect(path, false) != ""
 	}
-	return nodedata.Missing(v.paths.Journal(stateSizeFile)) && slices.ContainsFunc(v.suppliedSnapshots(), isIgnored)
+	return fsutil.IsMissing(v.paths.Journal(stateSizeFile)) && slices.ContainsFunc(v.suppliedSnapshots(), isIgnored)
 }
 
 const ignoredSnapshotHint = "unpack or replace that file; to replay all blocks instead, move it away"

@@ -13,6 +13,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/feature/hardfork"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -43,7 +44,7 @@ func (u *Updater) inheritKeys() {
 	if u.configs.Started != "" || u.configs.Worked != "" {
 		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // if unreadable, all keys are checked
 		u.supplied.written = finalizerkey.Keys(string(ini))
-	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
+	} else if fsutil.IsPresent(filepath.Join(c.Manager.Home, attachRecord)) {
 		lines, _, _ := u.ownLines() // open reports any error
 		u.supplied.written = finalizerkey.Keys(lines)
 	}

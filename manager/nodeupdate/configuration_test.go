@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/test/noderig"
 )
 
@@ -115,7 +116,7 @@ func TestAHomeWithBracketsIsCleanedUp(t *testing.T) {
 	u.conf.Store(noderig.Config(home, "", "", ""))
 	stale := noderig.Must[string](t)(u.trialFolder())
 	noderig.Must[string](t)(u.trialFolder())
-	if exists(stale) {
+	if fsutil.IsPresent(stale) {
 		t.Errorf("got %s, want it removed", stale)
 	}
 }

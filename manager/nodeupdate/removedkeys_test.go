@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/fsutil"
 )
 
 func TestATemplateWithoutTheNodesKey(t *testing.T) {
@@ -76,7 +77,8 @@ func TestAnEarlierReleasesKeyMovesToTheKeyFile(t *testing.T) {
 	r.Template("max-clients = 7")
 	u.checkDisk()
 	template, _, err := u.template()
-	inTemplate, inFile := slices.Contains(finalizerkey.Keys(template), blsKey), finalizerkey.Exists(r.Cfg.Manager.Home)
+	inTemplate := slices.Contains(finalizerkey.Keys(template), blsKey)
+	inFile := fsutil.IsPresent(filepath.Join(r.Cfg.Manager.Home, finalizerkey.File))
 	if err != nil || inTemplate || !inFile || u.View().Offers == "" {
 		t.Errorf("got in template = %v, in file = %v, offer %q, %v; want the key only in the file, and an offer",
 			inTemplate, inFile, u.View().Offers, err)

@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -147,7 +148,7 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 			problem = "was not found by nodeos"
 		case last[key] != 0:
 			problem = "is out of date: its last vote is from " + slotTime(last[key])
-		case old.Folder != l.Finalizers && exists(node.Layout{Finalizers: old.Folder}.SafetyFile()):
+		case old.Folder != l.Finalizers && fsutil.IsPresent(node.Layout{Finalizers: old.Folder}.SafetyFile()):
 			problem = "was newly created: finalizers-dir was changed, and the record is in " + old.Folder
 		}
 		reason = fmt.Sprintf("its finalizer key %.16s... last voted at %s, but %s %s",
@@ -157,13 +158,6 @@ func (v *votes) lostReason(l node.Layout, keys []string) (reason string, affecte
 }
 
 func slotTime(s chain.Slot) string { return time.UnixMilli(s.UnixMilli()).UTC().Format(time.RFC3339) }
-
-// exists reports whether a file is there. On error it returns false, which only changes a message or makes more keys
-// get checked.
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
 
 // prepareFirstVote lets a node that has never voted outlast a power loss just after its first vote, which leaves an empty
 // safety.dat. A start without that file is recorded as an empty list of keys. While the list stays empty, an empty

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"roundtable/chain"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -48,7 +49,7 @@ func TestAnEmptySafetyFileIsDeletedOnlyBeforeTheFirstRecordedVote(t *testing.T) 
 			}
 			writeSafetyFile(t, layout, "")
 			start()
-			if kept := exists(layout.SafetyFile()); kept != tc.wantKept {
+			if kept := fsutil.IsPresent(layout.SafetyFile()); kept != tc.wantKept {
 				t.Errorf("the empty file is kept: got %v, want %v", kept, tc.wantKept)
 			}
 		})

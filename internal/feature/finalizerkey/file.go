@@ -9,8 +9,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/antelope/blskey"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -43,20 +42,13 @@ func (p Public) save(home string) error {
 	return durable.Save(filepath.Join(home, publicFile), p)
 }
 
-// Exists reports whether a home contains File. If that cannot be determined, it returns true. On error, therefore, no
-// key is replaced.
-func Exists(home string) bool {
-	_, err := os.Lstat(filepath.Join(home, File))
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
 // Generate creates a key if a home's File is missing or contains only comments, which are kept. File is written last,
 // so an interrupted call can be repeated.
 func Generate(home string) error {
 	path := filepath.Join(home, File)
 	start := header
 	write := durable.Create
-	if Exists(home) {
+	if !fsutil.IsMissing(path) {
 		text, err := textfile.Read(path)
 		if err != nil || len(Keys(string(text))) > 0 {
 			return err
@@ -88,7 +80,7 @@ func Generated(home string) (p Public, ok bool) {
 // without a key. Earlier releases put that key into the template.
 func Dropped(home, previous, next string) string {
 	generated, ok := Generated(home)
-	if !ok || generated.Separate || Exists(home) {
+	if !ok || generated.Separate || !fsutil.IsMissing(filepath.Join(home, File)) {
 		return ""
 	}
 	if len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
@@ -130,10 +122,10 @@ func Line(ini, key string) string {
 
 // AddTo returns a template followed by the lines of a home's File, omitting keys already in the template.
 func AddTo(template, home string) (string, error) {
-	if !Exists(home) {
+	path := filepath.Join(home, File)
+	if fsutil.IsMissing(path) {
 		return template, nil
 	}
-	path := filepath.Join(home, File)
 	text, err := textfile.Read(path)
 	if err != nil {
 		return "", fmt.Errorf("read the finalizer key: %w", err)

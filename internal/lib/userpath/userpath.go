@@ -25,7 +25,7 @@ func Abs(path string) (string, error) {
 		return byName, nil //nolint:nilerr // byName did not need the current folder
 	}
 	meant := fsutil.Under(current, path)
-	onlyByName := exists(byName) && !exists(meant)
+	onlyByName := fsutil.IsPresent(byName) && fsutil.IsMissing(meant)
 	if onlyByName || fsutil.SamePath(byName, meant) {
 		return byName, nil
 	}
@@ -48,7 +48,7 @@ func InFile(base, path string) Found {
 	switch {
 	case fsutil.SamePath(byName, meant):
 		return Found{Path: byName}
-	case exists(byName):
+	case fsutil.IsPresent(byName):
 		return Found{Path: byName, Meant: meant}
 	}
 	return Found{Path: meant}
@@ -116,11 +116,4 @@ func InsideByLinksOfDir(dir, path string) bool {
 func below(dir, path string) (string, bool) {
 	name, err := filepath.Rel(dir, path)
 	return name, err == nil && filepath.IsLocal(name)
-}
-
-// exists reports whether there is anything at a path. On error it returns false, since that file could not be opened
-// either.
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/security"
 )
 
@@ -45,7 +46,7 @@ func TestARerunNeverCreatesASecondCA(t *testing.T) {
 			if !c.refused && !bytes.Equal(got, want) {
 				t.Error("the new home has a CA of its own")
 			}
-			if exists(home, "found") {
+			if fsutil.IsPresent(filepath.Join(home, "found")) {
 				t.Error("the new home may found a second cluster")
 			}
 		})

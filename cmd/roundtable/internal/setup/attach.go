@@ -44,7 +44,7 @@ func Attach(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	// Otherwise the manager would keep the nodeos and nodeos.ini of its first start, until a rollout.
-	if exists(home, selectedConfigFile) {
+	if !fsutil.IsMissing(filepath.Join(home, selectedConfigFile)) {
 		if err := setAside(home, selectedConfigFile); err != nil {
 			return err
 		}

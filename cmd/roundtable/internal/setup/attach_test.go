@@ -14,6 +14,7 @@ import (
 
 	"roundtable/attach"
 	"roundtable/config"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/security"
 )
 
@@ -79,10 +80,10 @@ func TestARepeatedAttachUsesItsOwnFlags(t *testing.T) {
 		if got := c.got(written); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		if got := exists(opts.Home, "raft/log"); got != c.sameCluster {
+		if got := fsutil.IsPresent(filepath.Join(opts.Home, "raft/log")); got != c.sameCluster {
 			t.Errorf("%s: got the first raft log: %t, want %t", name, got, c.sameCluster)
 		}
-		if exists(opts.Home, selectedConfigFile) {
+		if fsutil.IsPresent(filepath.Join(opts.Home, selectedConfigFile)) {
 			t.Errorf("%s: the manager would still start the first run's configuration", name)
 		}
 	}

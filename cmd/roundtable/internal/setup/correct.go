@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/internal/lib/userpath"
 	"roundtable/node"
@@ -161,14 +162,9 @@ func hasOtherMembers(home string) bool {
 var bootstrapJournals = []string{"backup/bootstrap.json", "backup/swap.json"}
 
 func hasBootstrapped(home string) bool {
-	return slices.ContainsFunc(bootstrapJournals, func(name string) bool { return exists(home, name) })
-}
-
-// exists reports whether a home has an entry. On error it returns false: the home is then inaccessible, and the
-// command's writes fail too.
-func exists(home, name string) bool {
-	_, err := os.Lstat(filepath.Join(home, name))
-	return err == nil
+	return slices.ContainsFunc(bootstrapJournals, func(name string) bool {
+		return fsutil.IsPresent(filepath.Join(home, name))
+	})
 }
 
 func dataDir(home string, c *config.Config) string {
@@ -211,7 +207,8 @@ func setDataAside(host Host, home string, c *config.Config) error {
 		return err
 	}
 	for _, name := range []string{"blocks", "state", "snapshots", "state-history", "traces", "restore", "aside"} {
-		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && exists(dir, name) {
+		err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name))
+		if err != nil && !fsutil.IsMissing(filepath.Join(dir, name)) {
 			return hint.With(err, "move that folder's contents aside, and run this command again")
 		}
 	}
@@ -266,7 +263,7 @@ func regenerateConfig(ctx context.Context, host Host, opts Options, options []by
 // setAside moves the named files and folders, if they exist, to the home's "replaced" folder.
 func setAside(home string, names ...string) error {
 	for _, name := range names {
-		if !exists(home, name) {
+		if fsutil.IsMissing(filepath.Join(home, name)) {
 			continue
 		}
 		if err := keepCopy(home, name); err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/test/files"
 )
 
@@ -99,11 +100,16 @@ func TestCorrections(t *testing.T) {
 				t.Fatalf("got %v, want the refusal %q", err, tc.refusal)
 			}
 			home := f.opts.Home
-			got := [...]any{f.stops, !exists(home, "raft"), exists(home, "found"), !exists(home, "node/data/state")}
+			got := [...]any{
+				f.stops,
+				!fsutil.IsPresent(filepath.Join(home, "raft")),
+				fsutil.IsPresent(filepath.Join(home, "found")),
+				!fsutil.IsPresent(filepath.Join(home, "node/data/state")),
+			}
 			if want := [...]any{tc.stops, tc.newRaft, tc.newRaft, tc.newData}; got != want {
 				t.Errorf("stops, new raft log, may found, new data: got %v, want %v", got, want)
 			}
-			if secrets() != before || !exists(home, "node/data/finalizers/safety.dat") ||
+			if secrets() != before || !fsutil.IsPresent(filepath.Join(home, "node/data/finalizers/safety.dat")) ||
 				tc.newRaft && files.Read(t, f.path("tokens.json")) != tokens {
 				t.Error("a key, the record of votes or the tokens have changed")
 			}

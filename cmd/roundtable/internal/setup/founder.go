@@ -71,7 +71,7 @@ func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err 
 	}
 	if len(last.Tokens) > 0 {
 		printTokens = func() { host.printf("The tokens from the first run remain valid.") }
-		if exists(home, "raft") { // the cluster already has the tokens
+		if !fsutil.IsMissing(filepath.Join(home, "raft")) { // the cluster already has the tokens
 			return printTokens, nil
 		}
 		return printTokens, permitFounding(home, last.Tokens)

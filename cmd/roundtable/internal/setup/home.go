@@ -19,6 +19,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/feature/firststart"
 	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodeupdate"
 )
@@ -304,7 +305,7 @@ func CheckUnused(home string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("check %s: %w", home, err)
 	}
-	if exists(home, "raft") && !firststart.Pending(home) {
+	if !fsutil.IsMissing(filepath.Join(home, "raft")) && !firststart.Pending(home) {
 		return exit.New(exit.Failed, home+" contains a member's raft log but no config.toml: nothing was changed",
 			"restore its config.toml; for a new member, choose an empty folder")
 	}

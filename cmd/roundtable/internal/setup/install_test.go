@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/test/files"
 )
 
@@ -51,7 +52,7 @@ func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 				t.Fatal(err)
 			}
 			keys := put(plain)
-			if kept := keys[0] == first && !finalizerkey.Exists(home); kept != tc.kept {
+			if kept := keys[0] == first && fsutil.IsMissing(filepath.Join(home, finalizerkey.File)); kept != tc.kept {
 				t.Errorf("got %q, want the first key kept in the template = %v", keys, tc.kept)
 			}
 			if copies, _ := filepath.Glob(filepath.Join(home, "replaced", "*")); len(copies) != 1 {

@@ -14,6 +14,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/security"
 	"roundtable/test/files"
 )
@@ -62,7 +63,8 @@ func TestALateAddressKeepsTheClusterAndOtherSettings(t *testing.T) {
 	if err := errors.Join(f.correct(alone()), f.correct(alone())); err != nil || f.stops != 1 {
 		t.Fatalf("two runs: got %v and %d stops, want no error and 1 stop", err, f.stops)
 	}
-	if got := files.Read(t, f.path("config.toml")); got != want || !exists(f.opts.Home, "raft/raft.db") {
+	if got := files.Read(t, f.path("config.toml")); got != want ||
+		!fsutil.IsPresent(filepath.Join(f.opts.Home, "raft/raft.db")) {
 		t.Errorf("got\n%s\nwant the same raft log, and\n%s", got, want)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -48,7 +49,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if Missing(log) { // an index alone is useless
+	if fsutil.IsMissing(log) { // an index alone is useless
 		return true, false
 	}
 	if dir := filepath.Dir(log); m.isShortLog(dir) {
@@ -106,7 +107,7 @@ func (m *Mover) clearNewData(name string) error {
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(entry string) bool { return Missing(filepath.Join(dir, entry)) })
+	entries = slices.DeleteFunc(entries, func(entry string) bool { return fsutil.IsMissing(filepath.Join(dir, entry)) })
 	if len(entries) == 0 {
 		return nil
 	}
@@ -143,7 +144,8 @@ func (m *Mover) asideName(suffix string) string {
 	stamp := m.now().UTC().Format(asideTimeLayout)
 	folders := m.asideFolders()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
-		if !slices.ContainsFunc(folders, func(folder string) bool { return Exists(filepath.Join(folder, name)) }) {
+		isTaken := func(folder string) bool { return fsutil.IsPresent(filepath.Join(folder, name)) }
+		if !slices.ContainsFunc(folders, isTaken) {
 			return name
 		}
 	}

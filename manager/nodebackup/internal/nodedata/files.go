@@ -13,29 +13,6 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// lookUp reports whether there is anything at a path. It does not follow symlinks.
-func lookUp(path string) (found bool, err error) {
-	_, err = os.Lstat(path)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// Missing reports whether there is known to be nothing at a path. On error it returns false, so that nothing is given
-// up as lost.
-func Missing(path string) bool {
-	found, err := lookUp(path)
-	return !found && err == nil
-}
-
-// Exists reports whether there is known to be something at a path. It does not follow symlinks. On error it returns
-// false, so nothing may be deleted or given up for that answer: use Missing.
-func Exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}
-
 // isBelow reports whether a path is inside dir by name, and is not dir itself.
 func isBelow(dir, path string) bool { return path != dir && fsutil.InsideByName(dir, path) }
 

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"roundtable/internal/lib/fsutil"
 )
 
 // Options are the dependencies of a Mover. All but MissingMount are required.
@@ -76,7 +78,7 @@ func (m *Mover) checkMounted() error {
 func (m *Mover) swapIsObsolete() bool {
 	s := m.swap
 	restored := s != nil && s.Operation != 0 && s.Up && s.State == InPlace
-	return restored && s.Snapshot != "" && Missing(s.Snapshot) && Missing(s.Aside)
+	return restored && s.Snapshot != "" && fsutil.IsMissing(s.Snapshot) && fsutil.IsMissing(s.Aside)
 }
 
 // move renames a path and fsyncs both parent folders.

@@ -15,6 +15,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/test/files"
 )
 
@@ -115,8 +116,8 @@ func TestDeleteSnapshotDeletesNothingElse(t *testing.T) {
 	} {
 		r.put(name)
 		path := r.paths.Data(name)
-		if err := r.DeleteSnapshot(path); (err == nil) != deleted || Exists(path) == deleted {
-			t.Errorf("%s: error %v, exists %v", name, err, Exists(path))
+		if err := r.DeleteSnapshot(path); (err == nil) != deleted || fsutil.IsPresent(path) == deleted {
+			t.Errorf("%s: error %v, exists %v", name, err, fsutil.IsPresent(path))
 		}
 	}
 }
@@ -124,8 +125,9 @@ func TestDeleteSnapshotDeletesNothingElse(t *testing.T) {
 func TestOpenRefusesADamagedJournal(t *testing.T) {
 	r := newRecorder(t)
 	path := files.Write(t, r.swapPath(), "{")
-	if _, err := Open(Options{Paths: r.paths}); err == nil || !strings.Contains(err.Error(), path) || !Exists(path) {
-		t.Errorf("error %v, the journal exists: %v", err, Exists(path))
+	if _, err := Open(Options{Paths: r.paths}); err == nil || !strings.Contains(err.Error(), path) ||
+		!fsutil.IsPresent(path) {
+		t.Errorf("error %v, the journal exists: %v", err, fsutil.IsPresent(path))
 	}
 }
 
@@ -138,7 +140,7 @@ func TestFinalizersStayInALinkedFolder(t *testing.T) {
 	r.must(r.Replace(7, "x", r.paths.Data("restore/x"), "", ""))
 	r.put("state/finalizers/safety.dat")
 	r.must(r.PutBack())
-	if !Exists(r.paths.Data("state/finalizers/safety.dat")) {
+	if !fsutil.IsPresent(r.paths.Data("state/finalizers/safety.dat")) {
 		t.Errorf("the rollback moved safety.dat: %q", files.Names(t, r.home))
 	}
 }
@@ -243,7 +245,7 @@ func TestTheSnapshotOfARescueIsKeptUntilItsEnd(t *testing.T) {
 	for _, want := range []bool{true, false} {
 		_, err := r.ReclaimSnapshots(r.paths.Data())
 		r.must(err)
-		if got := Exists(r.paths.Data(older)); got != want {
+		if got := fsutil.IsPresent(r.paths.Data(older)); got != want {
 			t.Errorf("the older snapshot exists: got %t, want %t", got, want)
 		}
 		r.must(r.Settle())

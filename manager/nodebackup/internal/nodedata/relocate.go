@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 )
 
 // relocate updates the paths of a swap whose folders have been moved or copied since it was recorded, for example with
@@ -14,7 +15,7 @@ func (m *Mover) relocate(s *Swap) {
 	name := filepath.Base(s.Aside)
 	aside := m.paths.Data(AsideFolder, name)
 	relinked := len(s.Spared) > 0 && !slices.Contains(s.Spared, nodedirs.Resolve(filepath.Dir(aside)))
-	dataMoved := (aside != s.Aside || relinked) && Exists(aside)
+	dataMoved := (aside != s.Aside || relinked) && fsutil.IsPresent(aside)
 	if dataMoved {
 		m.rebase(s)
 	}
@@ -24,7 +25,7 @@ func (m *Mover) relocate(s *Swap) {
 		if s.Fixed[folder] == "" || s.Fixed[folder] == dir {
 			continue
 		}
-		if dataMoved || Exists(filepath.Join(dir, innerAsideFolder, name)) {
+		if dataMoved || fsutil.IsPresent(filepath.Join(dir, innerAsideFolder, name)) {
 			s.Fixed[folder] = dir
 			moved = true
 		}

@@ -15,6 +15,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -244,7 +245,8 @@ func (m *Mover) claimLocalFolder(chainID, newName string) error {
 		return err
 	}
 	var foreign []string
-	if recorded && !unknown && Exists(m.paths.UpgradeFolder()) { // an upgrade may precede the first local snapshot
+	// an upgrade may precede the first local snapshot
+	if recorded && !unknown && !fsutil.IsMissing(m.paths.UpgradeFolder()) {
 		foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
 	}
 	for _, f := range m.paths.LocalSnapshots() {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"roundtable/durable"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 )
 
@@ -29,10 +30,10 @@ func (m *Mover) forkDB() string {
 // restores both. It reports whether it did so. The reversible blocks then come from peers.
 func (tx Tx) SetForkDBAside() bool {
 	m := tx.m
-	if !Exists(m.forkDB()) || len(m.swap.Only) != 1 {
+	if !fsutil.IsPresent(m.forkDB()) || len(m.swap.Only) != 1 {
 		return false
 	}
-	copied, err := lookUp(m.swap.previousForkDB())
+	copied, err := fsutil.Exists(m.swap.previousForkDB())
 	if err == nil && !copied {
 		err = copyFile(m.forkDB(), m.swap.previousForkDB())
 	}

@@ -104,12 +104,13 @@ func (m *Mover) recordFixedFolders(s *Swap) {
 
 // mayGetHistory reports whether a folder for state history exists, or would be filled by the swap or by the node.
 func (m *Mover) mayGetHistory(s *Swap, dir string) bool {
-	return Exists(dir) || s.isStaged("state-history") || nodeargs.HasPlugin(m.paths.Settings(), "state_history_plugin")
+	return !fsutil.IsMissing(dir) || s.isStaged("state-history") ||
+		nodeargs.HasPlugin(m.paths.Settings(), "state_history_plugin")
 }
 
 // isStaged reports whether the swap's new data has the named folder.
 func (s *Swap) isStaged(name string) bool {
-	return s.HasStagedData() && Exists(filepath.Join(s.Staging, name))
+	return s.HasStagedData() && !fsutil.IsMissing(filepath.Join(s.Staging, name))
 }
 
 // HasStagedData reports whether the new folders come from Staging. Otherwise nodeos creates them from a chain snapshot,
@@ -191,7 +192,7 @@ func (m *Mover) fillFixed(name string) error {
 	for _, entry := range list {
 		from := filepath.Join(staging, entry)
 		to := filepath.Join(dir, entry)
-		if Exists(to) && len(filesIn(from)) == 0 {
+		if fsutil.IsPresent(to) && len(filesIn(from)) == 0 {
 			continue // an empty folder that the node has too, such as lost+found
 		}
 		err := m.move(from, to)
@@ -218,7 +219,7 @@ func (m *Mover) restoreFixed(name string) error {
 		for _, entry := range list {
 			at := filepath.Join(dir, entry)
 			to := filepath.Join(s.Staging, name, entry)
-			if s.State == Moving && slices.Contains(s.New, name) && !Exists(to) {
+			if s.State == Moving && slices.Contains(s.New, name) && !fsutil.IsPresent(to) {
 				if err := m.move(at, to); err != nil {
 					return err
 				}
