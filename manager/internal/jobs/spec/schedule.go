@@ -50,7 +50,7 @@ func readSchedule(root table, s *fsm.JobSpec) {
 	if jitter.TooLong(s.Jitter, s.When.Every, s.When.Blocks) {
 		root.fail("jitter", "lower it", jitter.Rule)
 	}
-	if jitter.TooLongForCron(s.Jitter, s.When.Cron) {
+	if isJitterTooLongForCron(s.Jitter, s.When.Cron) {
 		root.doc.tolerate("jitter", "lower it", jitter.Rule)
 	}
 }
@@ -99,4 +99,15 @@ func readEvent(root table) string {
 		root.fail("on", hint, "%q is not a known kind of event", shorten(kind))
 	}
 	return kind
+}
+
+// isJitterTooLongForCron compares a jitter with the shortest gap of a cron expression. It is false for an invalid one.
+func isJitterTooLongForCron(millis int64, cron string) bool {
+	if millis < time.Minute.Milliseconds() {
+		return false
+	}
+	// A fixed start gives the same answer on every member and every day.
+	start := time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)
+	gap, err := due.ShortestGap(cron, start, time.Duration(millis)*time.Millisecond)
+	return err == nil && jitter.TooLong(millis, gap.Milliseconds(), 0)
 }
