@@ -136,7 +136,7 @@ func TestBackupMetrics(t *testing.T) {
 		`roundtable_plan_firings_total{action="backup",plan="nightly"} 1`, `roundtable_plan_skipped_total{action="backup",plan="nightly"} 0`,
 		`roundtable_backups{kind="data",repository="default",state="failed"} 1`, "successful_backups 1")
 
-	if _, err := w.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: id}, operations.Terms{}); err != nil {
+	if _, err := w.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: id}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepCheck, "c")
@@ -162,7 +162,7 @@ func TestBackupAlertsEndWhenFixed(t *testing.T) {
 	}
 	id := w.backUp(t, fsm.CopiesData, "default")
 	want()
-	if _, err := w.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: id}, operations.Terms{}); err != nil {
+	if _, err := w.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: id}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepCheck, "c")
@@ -170,7 +170,7 @@ func TestBackupAlertsEndWhenFixed(t *testing.T) {
 	w.finish(t, fsm.Failed, "pack 3 has other bytes")
 	want("backup " + id + " in repository default is damaged: pack 3 has other bytes")
 	w.backUp(t, fsm.CopiesSnapshot, "default")
-	if _, err := w.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesSnapshot}, operations.Terms{}); err != nil {
+	if _, err := w.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesSnapshot}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepSnapshot, "b")

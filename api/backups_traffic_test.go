@@ -10,8 +10,8 @@ func TestMonthlyDownload(t *testing.T) {
 	const day = 24 * 3_600_000
 	state := fsm.New()
 	state.Backups = map[string]fsm.Backup{
-		"d": {ID: "d", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: fsm.Stored{Data: 900, Stored: 10}},
-		"s": {ID: "s", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: fsm.Stored{Data: 9, Stored: 3}},
+		"d": {ID: "d", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: fsm.BackupContents{Data: 900, Stored: 10}},
+		"s": {ID: "s", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: fsm.BackupContents{Data: 9, Stored: 3}},
 	}
 	state.Series = []fsm.BackupSeries{{Copies: fsm.CopiesData, Retained: 490}}
 	for want, p := range map[int64]fsm.Plan{

@@ -64,7 +64,7 @@ func TestAnOverlayIsComparedWithTheNewestOne(t *testing.T) {
 	}
 
 	state, _ := w.View()
-	stale := fsm.PatchCluster{Overlay: new(""), ReplacesOverlay: new(state.Cluster.Overlaid - 1)}
+	stale := fsm.PatchCluster{Overlay: new(""), ReplacesOverlay: new(state.Cluster.OverlayRevision - 1)}
 	next, result := state.Apply(fsm.Entry{Index: state.Index + 1, By: "a", Command: stale})
 	if !errors.Is(result.Err, fsm.ErrConfig) || next.Cluster.Overlay != state.Cluster.Overlay {
 		t.Errorf("got %v and %q, want a patch for an earlier overlay refused", result.Err, next.Cluster.Overlay)

@@ -18,7 +18,7 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 			w.turn(t, fsm.StepRestart, "b")
 			w.end(t, "b", "unknown option")
 			o := w.newest()
-			w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.Number(), Outcome: fsm.Failed, Reason: "x"})
+			w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.StepNumber(), Outcome: fsm.Failed, Reason: "x"})
 			w.homes(t)
 		},
 		"a node is still waiting for a rollout of its configuration": func(w *world) {
@@ -30,11 +30,11 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 		overlay := "max-clientz = 1\n"
 		revision := w.apply(t, fsm.PatchCluster{Overlay: &overlay})
 		for _, id := range []string{"a", "c"} {
-			w.apply(t, fsm.PutHome{Member: id, Runs: fsm.Runs{Config: "x", Overlaid: revision}})
+			w.apply(t, fsm.PutHome{Member: id, Reported: fsm.NodeReport{Config: "x", OverlayRevision: revision}})
 		}
-		w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Config: "c1", Offers: "x", Auto: true, Overlaid: revision}})
+		w.apply(t, fsm.PutHome{Member: "b", Reported: fsm.NodeReport{Config: "c1", OfferedConfig: "x", Auto: true, OverlayRevision: revision}})
 		roll := fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}
-		if _, err := w.roll(context.Background(), fsm.KindRollout, roll, operations.Terms{}); err != nil {
+		if _, err := w.roll(context.Background(), fsm.KindRollout, roll, operations.RequestOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		end(w)

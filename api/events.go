@@ -179,7 +179,7 @@ func (e *eventStream) postpone(last time.Time) bool {
 }
 
 func (e *eventStream) addHistory(state *fsm.State) {
-	recent, complete := state.Recent()
+	recent, complete := state.RecentHistory()
 	gap := !complete && e.cursor.Index <= recent[0].Index
 	if gap {
 		e.event(wire.EventGap, "", wire.Gap{After: e.cursor.String(), Oldest: recent[0].Index})

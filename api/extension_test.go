@@ -66,7 +66,7 @@ func TestExtensionRoutesGetTheCommonChecks(t *testing.T) {
 			return Response{}, err
 		}
 		return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-			id, err := w.roll(ctx, fsm.KindRestart, fsm.Roll{}, operations.Terms{Key: key})
+			id, err := w.roll(ctx, fsm.KindRestart, fsm.Roll{}, operations.RequestOptions{Key: key})
 			if body.Rolling {
 				w.finish(t, fsm.Failed, "broken")
 			}

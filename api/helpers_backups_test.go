@@ -16,7 +16,7 @@ import (
 var chainID = strings.Repeat("c", 64)
 
 // StartTask starts a backup operation like the coordinator, and records its parameters.
-func (w *world) StartTask(ctx context.Context, kind string, t fsm.Task, terms operations.Terms) (uint64, error) {
+func (w *world) StartTask(ctx context.Context, kind string, t fsm.Task, terms operations.RequestOptions) (uint64, error) {
 	if kind == fsm.KindBackup && w.unfitFor != "" {
 		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule,
 			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "see: roundtable status"}
@@ -46,7 +46,7 @@ func (w *world) SnapshotRestores() operations.SnapshotRestores { return snapshot
 type snapshotRestores struct{ *world }
 
 func (s snapshotRestores) Start(ctx context.Context, r operations.SnapshotRestore) (uint64, error) {
-	return s.StartTask(ctx, fsm.KindRestore, fsm.Task{Given: true, Member: "a", Backup: "given"}, r.Terms)
+	return s.StartTask(ctx, fsm.KindRestore, fsm.Task{Given: true, Member: "a", Backup: "given"}, r.RequestOptions)
 }
 
 func (snapshotRestores) StartLocal(operations.SnapshotRestore, string) (uint64, error) {
@@ -89,8 +89,8 @@ func (w *world) RunPlan(ctx context.Context, id, key string) (uint64, error) {
 	return w.Change(ctx, fsm.FirePlan{ID: id, Now: true, Start: start}, key)
 }
 
-func stored() *fsm.Stored {
-	return &fsm.Stored{
+func stored() *fsm.BackupContents {
+	return &fsm.BackupContents{
 		ChainID: chainID, First: 1, Head: 1000, HeadID: strings.Repeat("d", 64), HeadTime: now.UnixMilli() - 1000, LIB: 998, Version: "v1.2.2",
 		Files: 12, Size: 3 << 30, Data: 1 << 30, Stored: 100 << 20, Manifest: strings.Repeat("e", 64),
 	}
@@ -99,7 +99,7 @@ func stored() *fsm.Stored {
 // backUp makes a backup of a kind in a repository, on b, and returns its id.
 func (w *world) backUp(t testing.TB, copies, repository string) string {
 	t.Helper()
-	if _, err := w.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: copies, Repository: repository}, operations.Terms{}); err != nil {
+	if _, err := w.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: copies, Repository: repository}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	return w.completeBackup(t)
@@ -118,7 +118,7 @@ func (w *world) completeBackup(t testing.TB) string {
 	}
 	w.turn(t, fsm.StepStore, "b")
 	o := w.newest()
-	w.apply(t, fsm.ReportOperation{ID: o.ID, Number: o.Number(), Member: "b", Incarnation: strings.Repeat("b", 32), Ended: true, Stored: stored()})
+	w.apply(t, fsm.ReportOperation{ID: o.ID, Number: o.StepNumber(), Member: "b", Incarnation: strings.Repeat("b", 32), Ended: true, Stored: stored()})
 	w.finish(t, fsm.Done, "")
 	return o.Task.Backup
 }
@@ -127,5 +127,5 @@ func (w *world) completeBackup(t testing.TB) string {
 func (w *world) finish(t testing.TB, outcome fsm.Outcome, reason string) {
 	t.Helper()
 	o := w.newest()
-	w.apply(t, fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.Number(), Outcome: outcome, Reason: reason})
+	w.apply(t, fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.StepNumber(), Outcome: outcome, Reason: reason})
 }

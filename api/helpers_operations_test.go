@@ -94,7 +94,7 @@ func (w *world) TransferLeadership(_ context.Context, to string) error {
 }
 
 // roll starts a rolling operation like the coordinator, and records its parameters.
-func (w *world) roll(ctx context.Context, kind string, r fsm.Roll, terms operations.Terms) (uint64, error) {
+func (w *world) roll(ctx context.Context, kind string, r fsm.Roll, terms operations.RequestOptions) (uint64, error) {
 	limit, queue, key := terms.Limit, terms.Queue, terms.Key
 	w.calls.Lock()
 	w.calls.limit, w.calls.queue = limit, queue
@@ -107,7 +107,7 @@ func (w *world) roll(ctx context.Context, kind string, r fsm.Roll, terms operati
 	return w.Change(ctx, fsm.StartOperation{Name: kind, Roll: &r, Queue: queue > 0, Deadline: deadline.UnixMilli()}, key)
 }
 
-func (w *world) Restart(ctx context.Context, member string, terms operations.Terms) (uint64, error) {
+func (w *world) Restart(ctx context.Context, member string, terms operations.RequestOptions) (uint64, error) {
 	var members []string
 	if member != "" {
 		members = []string{member}
@@ -115,11 +115,11 @@ func (w *world) Restart(ctx context.Context, member string, terms operations.Ter
 	return w.roll(ctx, fsm.KindRestart, fsm.Roll{Members: members}, terms)
 }
 
-func (w *world) Upgrade(ctx context.Context, u fsm.Upgrade, members []string, terms operations.Terms) (uint64, error) {
+func (w *world) Upgrade(ctx context.Context, u fsm.Upgrade, members []string, terms operations.RequestOptions) (uint64, error) {
 	return w.roll(ctx, fsm.KindUpgrade, fsm.Roll{Members: members, Upgrade: &u}, terms)
 }
 
-func (w *world) Rollout(ctx context.Context, terms operations.Terms) (uint64, error) {
+func (w *world) Rollout(ctx context.Context, terms operations.RequestOptions) (uint64, error) {
 	hash := strings.Repeat("c", 64)
 	return w.roll(ctx, fsm.KindRollout, fsm.Roll{Configs: map[string]string{"a": hash, "b": hash, "c": hash}}, terms)
 }

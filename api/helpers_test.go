@@ -145,14 +145,14 @@ func (w *world) Peers() map[string]health.Peer {
 	return peers
 }
 
-func (w *world) Leader() (string, string)        { return w.leader, w.leader }
-func (w *world) IsLeader() bool                  { return w.leading }
-func (w *world) Removed() bool                   { return w.removed }
-func (w *world) OperationReason(uint64) string   { return w.waiting }
-func (w *world) PlanReason(string) string        { return w.waiting }
-func (w *world) Doubled() uint64                 { return w.doubled }
-func (w *world) Marks(chain.Slot) string         { return w.marks }
-func (w *world) Owner(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
+func (w *world) Leader() (string, string)             { return w.leader, w.leader }
+func (w *world) IsLeader() bool                       { return w.leading }
+func (w *world) Removed() bool                        { return w.removed }
+func (w *world) OperationReason(uint64) string        { return w.waiting }
+func (w *world) PlanReason(string) string             { return w.waiting }
+func (w *world) DoubleSignCount() uint64              { return w.doubled }
+func (w *world) SlotResults(chain.Slot) string        { return w.marks }
+func (w *world) ProducerOf(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
 
 func (w *world) LeaseDecision() (string, control.LeaseCause) { return w.reason, control.LeaseOther }
 

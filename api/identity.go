@@ -113,7 +113,7 @@ func (s *Server) identifyByCertificate(id string, c *x509.Certificate) (Identity
 	case s.cfg.Now().After(c.NotAfter):
 		return Identity{}, unauthenticated(reasonExpiredCertificate,
 			"the certificate of %.64q expired at %s", id, wire.FormatTime(c.NotAfter))
-	case security.Predates(c, state.Admitted(id)):
+	case security.Predates(c, state.InviteUsedAt(id)):
 		return Identity{}, unauthenticated(security.ReasonPredecessor,
 			"the certificate belongs to another machine, which had the id %.64q before", id)
 	case isBanned(state, id):

@@ -66,7 +66,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	local := s.cfg.Local()
 	if n := local.Node; n != nil {
 		n.collect(v, out)
-		out.Flag(metricStandstill, v.State.StandsStill(v.Self, v.Now.UnixMilli()))
+		out.Flag(metricStandstill, v.State.IsStoppedOrPaused(v.Self, v.Now.UnixMilli()))
 	}
 	if g := local.Gate; g != nil {
 		g.collect(v, out)

@@ -60,7 +60,7 @@ func (c *slotCounters) update(v *status.Snapshot) {
 	added := make(map[chain.Slot]addedWindow, len(windows))
 	for first, w := range windows {
 		a := c.added[first]
-		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.Lacks(first) && a.newest.Due > 0 {
+		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.IsUncounted(first) && a.newest.Due > 0 {
 			w = a.newest // keep the last replicated count, which may include corrections
 		}
 		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > assumeFinalAfter.Milliseconds()

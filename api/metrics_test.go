@@ -109,7 +109,7 @@ func TestFinalizerMetricsAreAbsentWhileUnknown(t *testing.T) {
 	}
 	w.change(func(w *world) {
 		w.peer("a", func(p *health.Peer) {
-			p.Report.Policy = &health.Policy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow - 3}}
+			p.Report.Policy = &health.FinalizerPolicy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow - 3}}
 		})
 	})
 	expectMetrics(t, srv, `roundtable_member_finalizer{id="b",state="active"} 1`, `roundtable_member_finalizer{id="b",state="standby"} 0`,
@@ -215,7 +215,7 @@ func TestMetricsReference(t *testing.T) {
 	}
 	w.change(func(w *world) {
 		w.peer("a", func(p *health.Peer) {
-			p.Report.Policy = &health.Policy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow}}
+			p.Report.Policy = &health.FinalizerPolicy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow}}
 		})
 	})
 	srv := listen(t, s)

@@ -442,7 +442,7 @@ func TestMaintenanceDoesNotStopTheHoldersOnlyLinkToTheChain(t *testing.T) {
 			"b": {Members: []string{"a", "c"}, Outside: []uint32{1, 2}},
 			"c": {Members: []string{"a", "b"}},
 		} {
-			w.peer(id, func(p *health.Peer) { p.Report.Reach = &health.Reach{Links: &links} })
+			w.peer(id, func(p *health.Peer) { p.Report.Reach = &health.Connectivity{Links: &links} })
 		}
 		s := w.server(t, func(c *Config) { c.Self = "b" })
 		node := &process{state: "running"}

@@ -272,7 +272,7 @@ func TestContract(t *testing.T) {
 			call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 			continue
 		}
-		w.apply(t, fsm.TurnOperation{ID: w.state.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
+		w.apply(t, fsm.StartNextStep{ID: w.state.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
 		call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
 		w.apply(t, fsm.ReportOperation{ID: w.state.Operations[len(w.state.Operations)-1].ID, Number: 2, Member: "b",
 			Incarnation: strings.Repeat("b", 32), Ended: true})

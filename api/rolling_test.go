@@ -23,7 +23,7 @@ import (
 func (w *world) homes(t testing.TB) *world {
 	t.Helper()
 	for _, id := range []string{"a", "b", "c"} {
-		w.apply(t, fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: "v1", Config: "c1"}})
+		w.apply(t, fsm.PutHome{Member: id, Reported: fsm.NodeReport{Tag: "v1", Config: "c1"}})
 	}
 	return w
 }
@@ -32,7 +32,7 @@ func (w *world) homes(t testing.TB) *world {
 func (w *world) turn(t testing.TB, step string, members ...string) {
 	t.Helper()
 	o := w.newest()
-	w.apply(t, fsm.TurnOperation{ID: o.ID, Number: o.Number(), Step: step, Members: members, Deadline: now.UnixMilli() + 60_000})
+	w.apply(t, fsm.StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: step, Members: members, Deadline: now.UnixMilli() + 60_000})
 }
 
 // report records a member's progress in the newest operation.
@@ -50,7 +50,7 @@ func (w *world) end(t testing.TB, member, fault string) {
 func (w *world) putReport(t testing.TB, r fsm.ReportOperation) {
 	t.Helper()
 	o := w.newest()
-	r.ID, r.Number, r.Incarnation = o.ID, o.Number(), strings.Repeat(r.Member, 32)
+	r.ID, r.Number, r.Incarnation = o.ID, o.StepNumber(), strings.Repeat(r.Member, 32)
 	w.apply(t, r)
 }
 
@@ -223,7 +223,7 @@ func TestUpgradeProgress(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 	w.apply(t, fsm.FinishOperation{ID: child, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "b has no peers"})
-	w.apply(t, fsm.FinishOperation{ID: w.newest().ID, Step: fsm.StepHandOver, Number: w.newest().Number(), Outcome: fsm.Failed,
+	w.apply(t, fsm.FinishOperation{ID: w.newest().ID, Step: fsm.StepHandOver, Number: w.newest().StepNumber(), Outcome: fsm.Failed,
 		Reason: "nobody to hand over to"})
 	o = expect(75, "failed: nobody to hand over to")
 	if d := cmp.Diff([]string{"b", "c"}, o.Done); d != "" || o.Step != "" {
@@ -258,7 +258,7 @@ func TestRollbackProgress(t *testing.T) {
 	w.end(t, "c", "it ended at once: exit code 1")
 	message("switch c failed: it ended at once: exit code 1 (2 of 3); canceled, it stops after this step")
 	now := w.newest()
-	w.apply(t, fsm.TurnOperation{ID: now.ID, Number: now.Number(), Step: fsm.StepUndo, Members: []string{"c"},
+	w.apply(t, fsm.StartNextStep{ID: now.ID, Number: now.StepNumber(), Step: fsm.StepUndo, Members: []string{"c"},
 		Deadline: now.Deadline, Fault: "c: it ended at once"})
 	w.report(t, "c", 50, "stopping")
 	o = message("roll back c: stopping (1 of 3 done); canceled, it stops after this step; because c: it ended at once")
@@ -318,7 +318,7 @@ func TestProgressEventsAreThrottledWithinAStep(t *testing.T) {
 		client := serve(t, w.server(t))
 		stream := subscribe(t, client, "/cluster/events")
 		stream.want("lease", nil)
-		if _, err := w.roll(context.Background(), fsm.KindRestart, fsm.Roll{}, operations.Terms{}); err != nil {
+		if _, err := w.roll(context.Background(), fsm.KindRestart, fsm.Roll{}, operations.RequestOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		var o wire.Operation
@@ -358,7 +358,7 @@ func TestOperationMetricsExcludeWaiting(t *testing.T) {
 	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 0`, `roundtable_operation_age_seconds{kind="upgrade"} 0`,
 		`roundtable_operations_total{kind="rollout",outcome="expired"} 0`,
 		`roundtable_member_node_info{id="b",version="v1.2.2"} 1`, `roundtable_member_config_waits{id="b"} 0`)
-	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, operations.Terms{}); err != nil {
+	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepStage, "a", "b", "c")
@@ -375,7 +375,7 @@ func TestOperationMetricsExcludeWaiting(t *testing.T) {
 	w.turn(t, fsm.StepSwitch, "b")
 	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 25`, fmt.Sprintf(`roundtable_operation_age_seconds{kind="upgrade"} %d`, 48*3600))
 
-	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Tag: "v1", Config: "c1", Offers: "c2"}})
+	w.apply(t, fsm.PutHome{Member: "b", Reported: fsm.NodeReport{Tag: "v1", Config: "c1", OfferedConfig: "c2"}})
 	expectMetrics(t, srv, `roundtable_member_config_waits{id="b"} 1`)
 	var m wire.Member
 	call(t, srv, http.MethodGet, "/cluster/members/b", "", &m)
@@ -419,7 +419,7 @@ func TestOverlayIsValidatedAndMasked(t *testing.T) {
 	}
 	var set wire.ConfigSet
 	call(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":"max-clients = 9\n\t# note\n","take_over":true}`, &set)
-	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Offers: "c2"}})
+	w.apply(t, fsm.PutHome{Member: "b", Reported: fsm.NodeReport{OfferedConfig: "c2"}})
 	var c wire.ClusterConfig
 	call(t, srv, http.MethodGet, "/cluster/config", "", &c)
 	if c.Overlay != "max-clients = 9\n\t# note\n" || !c.TakeOver || !c.Pending || strings.Join(c.Waiting, " ") != "b" || set.Config.Overlay != c.Overlay {
@@ -447,26 +447,26 @@ func TestConfigAlertsOnlyWhenActionIsNeeded(t *testing.T) {
 	w := newWorld(t).homes(t)
 	s := w.server(t)
 	for _, tc := range []struct {
-		runs fsm.Runs
+		runs fsm.NodeReport
 		want string
 	}{
-		{fsm.Runs{}, ""},
-		{fsm.Runs{Offers: "x", Auto: true}, ""},
-		{fsm.Runs{Offers: "x"}, "member b waits for a rollout of its configuration"},
+		{fsm.NodeReport{}, ""},
+		{fsm.NodeReport{OfferedConfig: "x", Auto: true}, ""},
+		{fsm.NodeReport{OfferedConfig: "x"}, "member b waits for a rollout of its configuration"},
 	} {
 		tc.runs.Tag, tc.runs.Config = "v1", "c1"
-		w.apply(t, fsm.PutHome{Member: "b", Runs: tc.runs})
+		w.apply(t, fsm.PutHome{Member: "b", Reported: tc.runs})
 		if got := strings.Join(alertTexts(s), "; "); got != tc.want {
 			t.Errorf("%+v: %q", tc.runs, got)
 		}
 	}
-	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}, operations.Terms{}); err != nil {
+	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepRestart, "b")
 	w.end(t, "b", "it ended at once")
 	o := w.newest()
-	w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.Number(), Outcome: fsm.Failed, Reason: "x"})
+	w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.StepNumber(), Outcome: fsm.Failed, Reason: "x"})
 	if got := strings.Join(alertTexts(s), "; "); !strings.Contains(got, "the new configuration of member b failed and was rolled back") {
 		t.Errorf("%q", got)
 	}

@@ -121,7 +121,7 @@ func (h *historyCheck) snapshotConflict(data []byte, at, committed position) str
 
 // historyStart returns the index from which State.History is complete.
 func historyStart(s *fsm.State) uint64 {
-	if lines, _ := s.Recent(); len(lines) > 0 {
+	if lines, _ := s.RecentHistory(); len(lines) > 0 {
 		return lines[0].Index + 1
 	}
 	return 0

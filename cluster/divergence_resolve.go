@@ -71,7 +71,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	if at := c.check.lastEntry().AppendedAt; !at.IsZero() {
 		fence.Ended = max(at.UnixMilli(), abandoned.Continuity.At)
 	}
-	lines, _ := abandoned.Recent()
+	lines, _ := abandoned.RecentHistory()
 	for _, line := range lines {
 		fence.Lines = append(fence.Lines, line.At)
 	}

@@ -256,7 +256,7 @@ func (c *Cluster) barrier(ctx context.Context) error {
 		f = c.raft.Barrier(0)
 		return f
 	})
-	if isTurnedAway(err) {
+	if isSafeToResend(err) {
 		return notAppended(err)
 	}
 	if err != nil {

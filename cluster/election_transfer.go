@@ -37,7 +37,7 @@ func (c *Cluster) transferHere(ctx context.Context, to string) error {
 		err = c.transferTo(ctx, s)
 	}
 	switch {
-	case isTurnedAway(err):
+	case isSafeToResend(err):
 		return notAppended(err) // another transfer came first, so retry with the new leader
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrTransfer, err)

@@ -26,7 +26,7 @@ func copyLiveness(to, from *health.Report) {
 	to.Foreign = from.Foreign
 	to.Epoch = from.Epoch
 	to.LeaseEnd = from.LeaseEnd
-	to.Stability.Unproven, to.Stability.Untried = from.Stability.Unproven, from.Stability.Untried
+	to.Stability.NotYetStable, to.Stability.Untried = from.Stability.NotYetStable, from.Stability.Untried
 }
 
 // leaseRelevantMessages returns the message fields whose presence matters to the lease. The heartbeat says only which

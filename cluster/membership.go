@@ -278,7 +278,7 @@ func (c *Cluster) verifyAddresses(
 		if !n.Alive || n.Raft == "" || votesAtThatAddress {
 			continue
 		}
-		key := fmt.Sprint(id, " ", n.Raft, " ", n.Incarnation, " ", state.Admitted(id))
+		key := fmt.Sprint(id, " ", n.Raft, " ", n.Incarnation, " ", state.InviteUsedAt(id))
 		mu.Lock()
 		old := p.of[key]
 		mu.Unlock()

@@ -99,7 +99,7 @@ func (c *Cluster) awaitHandoffEnd(ctx context.Context, id string) *fsm.State {
 func wasMember(s *fsm.State, id string) bool {
 	_, banned := s.Banned[id]
 	_, lost := s.Lost[id]
-	return banned || lost || s.Admitted(id) != 0
+	return banned || lost || s.InviteUsedAt(id) != 0
 }
 
 func hasInvite(s *fsm.State, id string) bool {
@@ -115,7 +115,7 @@ func hasInvite(s *fsm.State, id string) bool {
 // has the same key.
 func (c *Cluster) removeHere(ctx context.Context, id, actor, key string) (uint64, error) {
 	state := c.awaitHandoffEnd(ctx, id)
-	if first, repeated := state.Repeated(key); repeated {
+	if first, repeated := state.ResultOfKey(key); repeated {
 		return first.Index, first.Err
 	}
 	_, recorded := state.Members[id]

@@ -82,7 +82,7 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
 		line := m.finalizer.Provider() + "\n"
-		own := finalizerkey.SetStanding(m.Home, finalizerkey.Keys(line)[0], finalizerkey.Own) // generated for this node
+		own := finalizerkey.SetStatus(m.Home, finalizerkey.Keys(line)[0], finalizerkey.Own) // generated for this node
 		if err := errors.Join(own, os.WriteFile(file, []byte(line), 0o600)); err != nil {
 			return "", "", fmt.Errorf("drill: %w", err)
 		}

@@ -195,9 +195,9 @@ func unusedInviteOf(member string) func(Invite) bool {
 	return func(n Invite) bool { return n.Member == member && n.Used == 0 }
 }
 
-// Admitted returns when the member's newest invite was used, in Unix ms; 0 if it joined without one or long ago. A
+// InviteUsedAt returns when the member's newest invite was used, in Unix ms; 0 if it joined without one or long ago. A
 // certificate issued earlier belongs to a previous machine with this id.
-func (s *State) Admitted(member string) (at int64) {
+func (s *State) InviteUsedAt(member string) (at int64) {
 	for _, n := range s.Invites {
 		if n.Member == member {
 			at = max(at, n.Used)

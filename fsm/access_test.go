@@ -103,7 +103,7 @@ var accessRules = []rule{
 	{name: "an invite for who was removed", on: banned, do: PutInvite{inviteOf("i1", "b")}, check: func(s *State) bool { return s.Banned["b"] == 7000 && len(s.Invites) == 1 }},
 	{name: "an invite for who was removed, unused: its record", on: invitedBack, do: PutMember{member("b", 1)}, want: ErrRemoved},
 	{name: "an invite for who was removed, used too late", on: invitedBack, at: 1 << 40, do: UseInvite{"i1", hash1, "b"}, want: ErrInviteLate},
-	{name: "an invite for who was removed, used", on: invitedBack, do: UseInvite{"i1", hash1, "b"}, check: func(s *State) bool { return s.Banned == nil && s.Admitted("b") == 10_000 && len(s.Invites) == 1 }},
+	{name: "an invite for who was removed, used", on: invitedBack, do: UseInvite{"i1", hash1, "b"}, check: func(s *State) bool { return s.Banned == nil && s.InviteUsedAt("b") == 10_000 && len(s.Invites) == 1 }},
 
 	{name: "an invite used", on: withInvite, do: UseInvite{"i1", hash1, "x"}, check: func(s *State) bool {
 		return s.Invites["i1"].Used == 8000 && s.History[7].Kind == "member.admitted" && s.History[7].Subject == "x"
@@ -117,10 +117,10 @@ var accessRules = []rule{
 		return len(s.Invites) == 2 && s.Invites["i2"].Used != 0 && s.Invites["i3"].Member == "y"
 	}},
 	{name: "one comes, another way, and leaves an invite", on: withThreeInvites, do: PutMember{member("x", 5)}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Invites["i3"].Member == "y" }},
-	{name: "one comes by its invite", on: admitted, do: PutMember{member("x", 5)}, check: func(s *State) bool { return s.Admitted("x") == 8000 }},
-	{name: "one goes that has an invite", on: withThreeInvites, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Admitted("x") == 0 && s.Banned["x"] != 0 }},
+	{name: "one comes by its invite", on: admitted, do: PutMember{member("x", 5)}, check: func(s *State) bool { return s.InviteUsedAt("x") == 8000 }},
+	{name: "one goes that has an invite", on: withThreeInvites, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return len(s.Invites) == 1 && s.InviteUsedAt("x") == 0 && s.Banned["x"] != 0 }},
 	{name: "one goes that came by an invite", on: withJoinedMember, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return s.Invites == nil && s.Banned["x"] != 0 }},
-	{name: "one goes that came by an invite, without a ban", on: withJoinedMember, do: RemoveMember{ID: "x"}, check: func(s *State) bool { return s.Admitted("x") == 8000 }},
+	{name: "one goes that came by an invite, without a ban", on: withJoinedMember, do: RemoveMember{ID: "x"}, check: func(s *State) bool { return s.InviteUsedAt("x") == 8000 }},
 	{name: "an invite used twice", on: admitted, do: UseInvite{"i1", hash1, "x"}, want: ErrInviteUsed},
 	{name: "an invite that nobody made", on: withInvite, do: UseInvite{"i2", hash1, "x"}, want: ErrInvite},
 	{name: "an invite guessed", on: withInvite, do: UseInvite{"i1", hash2, "x"}, want: ErrInviteWrong},
@@ -178,8 +178,8 @@ func TestOldestInvitesAndBansMakeRoom(t *testing.T) {
 	for i := range maxInvites + 3 {
 		used = must(t, used, PutInvite{inviteOf(fmt.Sprintf("j%03d", i), "y")})
 	}
-	if len(used.Invites) != maxInvites || used.Admitted("x") != 8000 {
-		t.Errorf("%d invites, and x was admitted at %d: a certificate of who had the id before counts again", len(used.Invites), used.Admitted("x"))
+	if len(used.Invites) != maxInvites || used.InviteUsedAt("x") != 8000 {
+		t.Errorf("%d invites, and x was admitted at %d: a certificate of who had the id before counts again", len(used.Invites), used.InviteUsedAt("x"))
 	}
 	for i := range maxBanned + 3 {
 		s = must(t, s, RemoveMember{ID: fmt.Sprintf("b%03d", i), Ban: true})
@@ -221,7 +221,7 @@ func TestAnEntryHasTheLowestVersion(t *testing.T) {
 	var list []wanted
 	for _, table := range [][]rule{leaseRules, memberRules, clusterRules, roundRules, operationRules} {
 		for _, r := range table {
-			if Since(r.do.Kind()) == 1 { // none of them uses newer fields
+			if VersionOfKind(r.do.Kind()) == 1 { // none of them uses newer fields
 				list = append(list, wanted{Entry{At: 1, By: "a", Key: "k", Command: r.do}, 1})
 			}
 		}
@@ -243,8 +243,8 @@ func TestAnEntryHasTheLowestVersion(t *testing.T) {
 		three(restart()), three(queued(start("b", "now"))), three(child(3, "b", 0)), three(finish(1, StepRestart, Failed)), three(ExpireOperation{ID: 3, Number: 1}),
 		three(turn(1, StepRestart)), three(report(1, "b")), three(CancelOperation{ID: 1}), three(PutHome{Member: "a"}),
 		three(PatchCluster{Overlay: ptr("")}), three(PatchCluster{TakeOver: ptr(false)}), three(PatchCluster{Slots: ptr(uint64(5)), TakeOver: ptr(false)}),
-		three(SetCluster{Cluster{Overlay: "x"}}), three(SetCluster{Cluster{Overlaid: 1}}), three(SetCluster{Cluster{Proven: ptr("")}}), three(SetCluster{Cluster{TakeOver: true}}),
-		one(SetCluster{Cluster{Overlay: "x", Overlaid: 1, Proven: ptr(""), TakeOver: true}.Version1()}),
+		three(SetCluster{Cluster{Overlay: "x"}}), three(SetCluster{Cluster{OverlayRevision: 1}}), three(SetCluster{Cluster{PreviousOverlay: ptr("")}}), three(SetCluster{Cluster{TakeOver: true}}),
+		one(SetCluster{Cluster{Overlay: "x", OverlayRevision: 1, PreviousOverlay: ptr(""), TakeOver: true}.Version1()}),
 		wanted{Entry{At: 1, By: "a", Actor: "token:alice", Command: restart()}, 3},
 	)
 	for _, w := range list {
@@ -295,7 +295,7 @@ func TestAdmitted(t *testing.T) {
 		"d": {ID: "d", Member: "m3"}, "e": {ID: "e", Member: "m4", Used: 400},
 	}
 	for member, want := range map[string]int64{"m1": 0, "m2": 300, "m3": 0, "m4": 400} {
-		if got := s.Admitted(member); got != want {
+		if got := s.InviteUsedAt(member); got != want {
 			t.Errorf("%s: %d, not %d", member, got, want)
 		}
 	}

@@ -58,7 +58,7 @@ func largestState(tb testing.TB, members int, said string) *State {
 	for i := range members {
 		m := member("e", i)
 		m.ID = fmt.Sprintf("e%02d", i)
-		s = must(tb, s, PutMember{m}, PutHome{m.ID, Runs{Tag: "v1.0.0", Config: "0123456789abcdef"}})
+		s = must(tb, s, PutMember{m}, PutHome{m.ID, NodeReport{Tag: "v1.0.0", Config: "0123456789abcdef"}})
 	}
 	s = must(tb, s, grantOf(1, "e00", s.Members["e00"].Incarnation, 100, 107, ""))
 	for n := range maxOperations {
@@ -68,10 +68,10 @@ func largestState(tb testing.TB, members int, said string) *State {
 		id, ids := s.Index, s.MemberIDs()
 		turn := func(step, fault string, who ...string) {
 			o, _ := s.Operation(id)
-			s = must(tb, s, TurnOperation{ID: id, Number: o.Number(), Step: step, Members: who, Fault: fault, Deadline: int64(s.Index+1) * 1000})
+			s = must(tb, s, StartNextStep{ID: id, Number: o.StepNumber(), Step: step, Members: who, Fault: fault, Deadline: int64(s.Index+1) * 1000})
 			o, _ = s.Operation(id)
-			for _, p := range o.Current().Parts {
-				report := ReportOperation{ID: id, Number: o.Number(), Member: p.Member, Incarnation: p.Incarnation, Text: said, Ended: true}
+			for _, p := range o.Current().Assignments {
+				report := ReportOperation{ID: id, Number: o.StepNumber(), Member: p.Member, Incarnation: p.Incarnation, Text: said, Ended: true}
 				if step == StepUndo {
 					report.Fault = said
 				}
@@ -86,7 +86,7 @@ func largestState(tb testing.TB, members int, said string) *State {
 			turn(StepUndo, "x", who)
 		}
 		o, _ := s.Operation(id)
-		s = must(tb, s, FinishOperation{ID: id, Step: o.Current().Name, Number: o.Number(), Outcome: Failed, Reason: said})
+		s = must(tb, s, FinishOperation{ID: id, Step: o.Current().Name, Number: o.StepNumber(), Outcome: Failed, Reason: said})
 	}
 	return s
 }

@@ -15,23 +15,23 @@ const (
 
 // Backup is one entry of the catalogue. Since version 4.
 type Backup struct {
-	ID         string      `json:"id"`
-	Copies     string      `json:"copies"`     // CopiesSnapshot or CopiesData
-	Repository string      `json:"repository"` // its name in the members' configuration
-	State      BackupState `json:"state"`
-	Of         Stored      `json:"of,omitzero"`         // set once it is done
-	Member     string      `json:"member,omitempty"`    // whose node was backed up
-	Operation  uint64      `json:"operation,omitempty"` // the operation that created it; 0 if found in the repository
-	Plan       string      `json:"plan,omitempty"`
-	Created    int64       `json:"created"`            // Unix ms
-	Ended      int64       `json:"ended,omitempty"`    // Unix ms
-	Expires    int64       `json:"expires,omitempty"`  // Unix ms; 0: left to the retention policy
-	Pinned     bool        `json:"pinned,omitempty"`   // never expires
-	Verified   int64       `json:"verified,omitempty"` // Unix ms of the last successful verification
-	Trial      bool        `json:"trial,omitempty"`    // the last verification included a test restore
-	Suspect    bool        `json:"suspect,omitempty"`  // may share damaged data with another backup; cleared by a successful verification
-	Fault      string      `json:"fault,omitempty"`    // why it failed, or what is damaged
-	Why        string      `json:"why,omitempty"`      // why it expired
+	ID         string         `json:"id"`
+	Copies     string         `json:"copies"`     // CopiesSnapshot or CopiesData
+	Repository string         `json:"repository"` // its name in the members' configuration
+	State      BackupState    `json:"state"`
+	Of         BackupContents `json:"of,omitzero"`         // set once it is done
+	Member     string         `json:"member,omitempty"`    // whose node was backed up
+	Operation  uint64         `json:"operation,omitempty"` // the operation that created it; 0 if found in the repository
+	Plan       string         `json:"plan,omitempty"`
+	Created    int64          `json:"created"`            // Unix ms
+	Ended      int64          `json:"ended,omitempty"`    // Unix ms
+	Expires    int64          `json:"expires,omitempty"`  // Unix ms; 0: left to the retention policy
+	Pinned     bool           `json:"pinned,omitempty"`   // never expires
+	Verified   int64          `json:"verified,omitempty"` // Unix ms of the last successful verification
+	Trial      bool           `json:"trial,omitempty"`    // the last verification included a test restore
+	Suspect    bool           `json:"suspect,omitempty"`  // may share damaged data with another backup; cleared by a successful verification
+	Fault      string         `json:"fault,omitempty"`    // why it failed, or what is damaged
+	Why        string         `json:"why,omitempty"`      // why it expired
 }
 
 // BackupState is the state of a backup.
@@ -47,8 +47,8 @@ const (
 	BackupExpired BackupState = "expired" // the next sweep deletes it
 )
 
-// Stored describes the contents of a backup.
-type Stored struct {
+// BackupContents describes the contents of a backup.
+type BackupContents struct {
 	ChainID  string `json:"chain_id"`
 	First    uint32 `json:"first,omitempty"` // the first block in blocks.log; 0: no blocks
 	Head     uint32 `json:"head"`
@@ -63,7 +63,7 @@ type Stored struct {
 	Manifest string `json:"manifest"` // hash of the manifest object
 }
 
-func (c Stored) check(chain string) error {
+func (c BackupContents) check(chain string) error {
 	negativeSize := c.Size < 0 || c.Data < 0 || c.Stored < 0
 	switch {
 	case !isSHA256(c.ChainID):
@@ -81,36 +81,36 @@ func (c Stored) check(chain string) error {
 	return nil
 }
 
-// Dropped is a backup that was removed from the catalogue and its repository. A process that was frozen at the time may
+// DroppedBackup is a backup that was removed from the catalogue and its repository. A process that was frozen at the time may
 // still write parts of it. The next sweep deletes those parts, and scans ignore them. Since version 4.
-type Dropped struct {
+type DroppedBackup struct {
 	ID         string `json:"id"`
 	Repository string `json:"repository"`
 }
 
-// Condemned reports whether a sweep should delete a backup's objects from a repository: the backup failed, expired or
+// ShouldSweep reports whether a sweep should delete a backup's objects from a repository: the backup failed, expired or
 // was dropped. known reports whether the catalogue lists or once listed it in any repository; an unknown backup may
 // belong to another cluster.
 //
 // A sweep must use the state from the start of its step, or an earlier state, because a new backup that references the
 // condemned backup's data may have started since.
-func (s *State) Condemned(repository, id string) (condemned, known bool) {
+func (s *State) ShouldSweep(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
 		return b.Repository == repository && b.failedOrExpired(), true
 	}
-	i := slices.IndexFunc(s.Dropped, func(d Dropped) bool { return d.ID == id })
+	i := slices.IndexFunc(s.Dropped, func(d DroppedBackup) bool { return d.ID == id })
 	return i >= 0 && s.Dropped[i].Repository == repository, i >= 0
 }
 
 func (b Backup) failedOrExpired() bool { return b.State == BackupFailed || b.State == BackupExpired }
 
 func (s *State) wasDropped(id string) bool {
-	return slices.ContainsFunc(s.Dropped, func(d Dropped) bool { return d.ID == id })
+	return slices.ContainsFunc(s.Dropped, func(d DroppedBackup) bool { return d.ID == id })
 }
 
-// Newest reports whether b is the newest completed backup of its kind in its repository. Retention never expires that
+// IsNewestBackup reports whether b is the newest completed backup of its kind in its repository. Retention never expires that
 // one.
-func (s *State) Newest(b Backup) bool {
+func (s *State) IsNewestBackup(b Backup) bool {
 	for id, other := range s.Backups { // order does not matter for an existence check
 		sameSeries := other.Repository == b.Repository && other.Copies == b.Copies
 		newer := cmp.Or(cmp.Compare(other.Created, b.Created), cmp.Compare(id, b.ID)) > 0
@@ -156,7 +156,7 @@ func (s *State) dropBackup(e Entry, id string) {
 	b := s.Backups[id]
 	s.Backups = without(s.Backups, id)
 	s.pruneSeries()
-	s.Dropped = appendBounded(s.Dropped, Dropped{id, b.Repository}, maxDropped)
+	s.Dropped = appendBounded(s.Dropped, DroppedBackup{id, b.Repository}, maxDropped)
 	s.addHistory(e, "backup.dropped", b.Member, "%s, which had %s", id, b.State)
 }
 

@@ -57,9 +57,9 @@ func (c PutBackup) apply(s *State, e Entry) error {
 	}
 	b := c.Backup
 	step := o.Current()
-	part, ok := step.Part(step.Assignee)
+	part, ok := step.AssignmentOf(step.Assignee)
 	found := Backup{ID: b.ID, Repository: b.Repository, State: BackupExpired, Created: max(e.At, 1), Why: "nobody knew it"}
-	_, known := s.Condemned(b.Repository, b.ID)
+	_, known := s.ShouldSweep(b.Repository, b.ID)
 	sweepsUnknown := ok && step.Name == StepSweep && o.Task.Unknown
 	switch {
 	case !ok || part.Ended != 0 || (step.Name != StepScan && !sweepsUnknown):
@@ -138,7 +138,7 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 		return ErrBackup.with("%q is pinned", c.ID)
 	case c.Retention && b.Expires != c.Expires:
 		return ErrBackup.with("%q expires at %d, not at %d", c.ID, b.Expires, c.Expires)
-	case c.Retention && s.Newest(b):
+	case c.Retention && s.IsNewestBackup(b):
 		return ErrBackup.with("%q is the newest %s backup in %s", c.ID, b.Copies, b.Repository)
 	}
 	for _, o := range s.RunningOperations() {

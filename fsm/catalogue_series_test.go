@@ -16,7 +16,7 @@ func TestASweepRecordsWhatRemovedBackupsLeft(t *testing.T) {
 	s := onKept(startTask(KindSweep), "sweep b")(t)
 	b, o := s.Backups["b1"], s.RunningOperations()[0]
 	s.recordSeries(b, 1)
-	report := reports(o.Number(), func(r *ReportOperation) { r.ID, r.Remaining = o.ID, b.Of.Stored+700 })
+	report := reports(o.StepNumber(), func(r *ReportOperation) { r.ID, r.Remaining = o.ID, b.Of.Stored+700 })
 	if s = must(t, s, report); s.Series[0].Retained != 700 || s.Level != backupCostSince {
 		t.Errorf("got %+v at version %d, want 700 retained bytes at version %d", s.Series, s.Level, backupCostSince)
 	}

@@ -55,7 +55,7 @@ var catalogueRules = []rule{
 	{name: "found, of nothing", on: scanning, do: foundBackup("x1", func(c *PutBackup) { c.Backup.Copies = "" }), want: ErrBackup},
 	{name: "found, of a member with a bad name", on: scanning, do: foundBackup("x1", func(c *PutBackup) { c.Backup.Member = "\n" }), want: ErrBackup},
 	{name: "found, from before all time", on: scanning, do: foundBackup("x1", func(c *PutBackup) { c.Backup.Created = -1 }), want: ErrBackup},
-	{name: "found, and there is nothing in it", on: scanning, do: foundBackup("x1", func(c *PutBackup) { c.Backup.Of = Stored{} }), want: ErrBackup},
+	{name: "found, and there is nothing in it", on: scanning, do: foundBackup("x1", func(c *PutBackup) { c.Backup.Of = BackupContents{} }), want: ErrBackup},
 	{name: "found, of another chain", on: func(t testing.TB) *State {
 		s := *scanning(t)
 		s.Cluster.ChainID = strings.Repeat("ab", 32)
@@ -71,10 +71,10 @@ var catalogueRules = []rule{
 		s.Backups = catalogued(BackupFailed)(t).Backups
 		return &s
 	}, do: foundBackup("x1"), check: func(s *State) bool {
-		return len(s.Backups) == MaxBackups && backup(s, "x1").State == BackupDone && s.Dropped[0] == Dropped{"old-000", "gone"}
+		return len(s.Backups) == MaxBackups && backup(s, "x1").State == BackupDone && s.Dropped[0] == DroppedBackup{"old-000", "gone"}
 	}},
-	{name: "nobody's", on: on(startTask(KindSweep, unknown), "sweep c"), do: foundBackup("x1", func(c *PutBackup) { c.Backup.Copies, c.Backup.Of = "", Stored{} }), check: func(s *State) bool {
-		condemned, known := s.Condemned("main", "x1")
+	{name: "nobody's", on: on(startTask(KindSweep, unknown), "sweep c"), do: foundBackup("x1", func(c *PutBackup) { c.Backup.Copies, c.Backup.Of = "", BackupContents{} }), check: func(s *State) bool {
+		condemned, known := s.ShouldSweep("main", "x1")
 		return backup(s, "x1") == Backup{ID: "x1", Repository: "main", State: BackupExpired, Created: 12_000, Why: "nobody knew it"} && condemned && known
 	}},
 	{name: "nobody's, in a sweep of what is known", on: on(startTask(KindSweep), "sweep c"), do: foundBackup("x1"), want: ErrStep},
@@ -93,8 +93,8 @@ var catalogueRules = []rule{
 	{name: "pin what expired", on: then(withBackup, with(ExpireBackup{ID: "b1"})), do: SetBackup{ID: "b1", Pinned: ptr(true)}, want: ErrBackup},
 
 	{name: "expire", on: withBackup, do: ExpireBackup{ID: "b1", Why: "by an operator"}, check: all(expectCatalogue("b1 expired"), func(s *State) bool {
-		condemned, known := s.Condemned("main", "b1")
-		other, too := s.Condemned("other", "b1")
+		condemned, known := s.ShouldSweep("main", "b1")
+		other, too := s.ShouldSweep("other", "b1")
 		return condemned && known && !other && too && backup(s, "b1").Why == "by an operator" && history(s).Kind == "backup.expired"
 	})},
 	{name: "expire twice", on: then(withBackup, with(ExpireBackup{ID: "b1", Why: "first"})), do: ExpireBackup{ID: "b1", Why: "second"}, check: func(s *State) bool { return backup(s, "b1").Why == "first" }},
@@ -114,8 +114,8 @@ var catalogueRules = []rule{
 	{name: "the retention takes one whose time is over", on: then(keptTwo, with(SetBackup{ID: "b1", Expires: ptr[int64](99)})), do: ExpireBackup{ID: "b1", Retention: true, Expires: 99}, check: expectCatalogue("b1 expired", "b2 done")},
 
 	{name: "drop", on: then(withBackup, with(ExpireBackup{ID: "b1"})), do: DropBackup{"b1"}, check: all(expectCatalogue(), func(s *State) bool {
-		condemned, known := s.Condemned("main", "b1")
-		other, _ := s.Condemned("other", "b1")
+		condemned, known := s.ShouldSweep("main", "b1")
+		other, _ := s.ShouldSweep("other", "b1")
 		return condemned && known && !other && s.Backups == nil && history(s).Kind == "backup.dropped" && history(s).Text == "b1, which had expired"
 	})},
 	{name: "drop what is done", on: withBackup, do: DropBackup{"b1"}, want: ErrBackup},
@@ -131,7 +131,7 @@ func keptTwo(t testing.TB) *State {
 
 func TestNewest(t *testing.T) {
 	s := keptTwo(t)
-	if s.Newest(s.Backups["b1"]) || !s.Newest(s.Backups["b2"]) {
+	if s.IsNewestBackup(s.Backups["b1"]) || !s.IsNewestBackup(s.Backups["b2"]) {
 		t.Fatal("b2 is the newest one")
 	}
 	for name, f := range map[string]func(*Backup){
@@ -144,7 +144,7 @@ func TestNewest(t *testing.T) {
 		b := s.Backups["b2"]
 		f(&b)
 		next.Backups = withKey(s.Backups, "b2", b)
-		if !next.Newest(s.Backups["b1"]) {
+		if !next.IsNewestBackup(s.Backups["b1"]) {
 			t.Errorf("%s: b1 is the newest one that can be restored", name)
 		}
 	}
@@ -152,7 +152,7 @@ func TestNewest(t *testing.T) {
 	b := s.Backups["b2"]
 	b.Created = s.Backups["b1"].Created
 	same.Backups = withKey(s.Backups, "b2", b)
-	if same.Newest(s.Backups["b1"]) || !same.Newest(b) {
+	if same.IsNewestBackup(s.Backups["b1"]) || !same.IsNewestBackup(b) {
 		t.Error("of two of one moment just one is the newest")
 	}
 }

@@ -67,7 +67,7 @@ func TestFixedLease(t *testing.T) {
 	plain := Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}
 	fixed := plain
 	fixed.FixedLease = true
-	if Needs(SetCluster{plain}) != 1 || Needs(SetCluster{fixed}) != 6 || Needs(PatchCluster{FixedLease: ptr(false)}) != 6 {
+	if MinVersionOf(SetCluster{plain}) != 1 || MinVersionOf(SetCluster{fixed}) != 6 || MinVersionOf(PatchCluster{FixedLease: ptr(false)}) != 6 {
 		t.Error("wrong entry versions")
 	}
 	if s := must(t, New(), SetCluster{fixed}); !s.Cluster.FixedLease {

@@ -77,7 +77,7 @@ var kinds = map[string]struct {
 	PutInvite{}.Kind():        {decoder[PutInvite], 2},
 	UseInvite{}.Kind():        {decoder[UseInvite], 2},
 	NoteLeader{}.Kind():       {decoder[NoteLeader], 2},
-	TurnOperation{}.Kind():    {decoder[TurnOperation], 3},
+	StartNextStep{}.Kind():    {decoder[StartNextStep], 3},
 	ReportOperation{}.Kind():  {decoder[ReportOperation], 3},
 	CancelOperation{}.Kind():  {decoder[CancelOperation], 3},
 	PutHome{}.Kind():          {decoder[PutHome], 3},
@@ -117,15 +117,15 @@ var kinds = map[string]struct {
 	PutWorker{}.Kind():         {decoder[PutWorker], 6},
 	PutJobHost{}.Kind():        {decoder[PutJobHost], 6},
 
-	SetStandstill{}.Kind(): {decoder[SetStandstill], 7},
-	SettleFiring{}.Kind():  {decoder[SettleFiring], 7},
-	BoundLostLog{}.Kind():  {decoder[BoundLostLog], 7},
-	ClearFiring{}.Kind():   {decoder[ClearFiring], 8},
-	FenceHistory{}.Kind():  {decoder[FenceHistory], 9},
-	ConfirmLog{}.Kind():    {decoder[ConfirmLog], outageSince},
-	NoteCrash{}.Kind():     {decoder[NoteCrash], crashSince},
-	EndTrial{}.Kind():      {decoder[EndTrial], trialSince},
-	FailTrial{}.Kind():     {decoder[FailTrial], trialSince},
+	SetSnapshotPause{}.Kind(): {decoder[SetSnapshotPause], 7},
+	SettleFiring{}.Kind():     {decoder[SettleFiring], 7},
+	BoundLostLog{}.Kind():     {decoder[BoundLostLog], 7},
+	AllowSigning{}.Kind():     {decoder[AllowSigning], 8},
+	FenceHistory{}.Kind():     {decoder[FenceHistory], 9},
+	ConfirmLog{}.Kind():       {decoder[ConfirmLog], outageSince},
+	NoteCrash{}.Kind():        {decoder[NoteCrash], crashSince},
+	EndTrial{}.Kind():         {decoder[EndTrial], trialSince},
+	FailTrial{}.Kind():        {decoder[FailTrial], trialSince},
 
 	CorrectTimes{}.Kind():   {decoder[CorrectTimes], rescheduleSince},
 	RescheduleJob{}.Kind():  {decoder[RescheduleJob], rescheduleSince},
@@ -151,11 +151,11 @@ func decodeStrict(b []byte, v any) error {
 	return nil
 }
 
-// Since returns the entry version that introduced a kind of command; 0 for an unknown kind.
-func Since(kind string) uint32 { return kinds[kind].since }
+// VersionOfKind returns the entry version that introduced a kind of command; 0 for an unknown kind.
+func VersionOfKind(kind string) uint32 { return kinds[kind].since }
 
 func (e Entry) minVersion() uint32 {
-	v := max(Since(e.Command.Kind()), e.Command.minVersion())
+	v := max(VersionOfKind(e.Command.Kind()), e.Command.minVersion())
 	if e.Actor != "" {
 		v = max(v, 2)
 	}
@@ -226,7 +226,7 @@ func (s *State) Apply(e Entry) (*State, Result) {
 	if v := e.minVersion(); v > 1 {
 		next.Level = max(next.Level, v)
 	}
-	if before, ok := s.Repeated(e.Key); ok {
+	if before, ok := s.ResultOfKey(e.Key); ok {
 		return &next, before
 	}
 	var refusal *Refusal
@@ -248,8 +248,8 @@ func (s *State) Apply(e Entry) (*State, Result) {
 	return &next, result(e.Index, refusal)
 }
 
-// Repeated returns the remembered result of an idempotency key.
-func (s *State) Repeated(key string) (Result, bool) {
+// ResultOfKey returns the remembered result of an idempotency key.
+func (s *State) ResultOfKey(key string) (Result, bool) {
 	i := slices.IndexFunc(s.Requests, func(r Request) bool { return r.Key == key })
 	if i < 0 || key == "" {
 		return Result{}, false

@@ -33,12 +33,12 @@ func (ReschedulePlan) minVersion() uint32    { return 0 }
 func (SetBackup) minVersion() uint32         { return 0 }
 func (SetJob) minVersion() uint32            { return 0 }
 func (SetPlan) minVersion() uint32           { return 0 }
-func (SetStandstill) minVersion() uint32     { return 0 }
+func (SetSnapshotPause) minVersion() uint32  { return 0 }
 func (SettleFiring) minVersion() uint32      { return 0 }
 func (SettleWindow) minVersion() uint32      { return 0 }
 func (StartAttempt) minVersion() uint32      { return 0 }
 func (Transfer) minVersion() uint32          { return 0 }
-func (TurnOperation) minVersion() uint32     { return 0 }
+func (StartNextStep) minVersion() uint32     { return 0 }
 func (UseInvite) minVersion() uint32         { return 0 }
 func (WithdrawJobFile) minVersion() uint32   { return 0 }
 
@@ -46,7 +46,7 @@ func (WithdrawJobFile) minVersion() uint32   { return 0 }
 
 func (c AdvanceOperation) clipped() Command  { return c }
 func (c BoundLostLog) clipped() Command      { return c }
-func (c ClearFiring) clipped() Command       { return c }
+func (c AllowSigning) clipped() Command      { return c }
 func (c CommitTransaction) clipped() Command { return c }
 func (c ConfirmLog) clipped() Command        { return c }
 func (c CorrectTimes) clipped() Command      { return c }
@@ -89,7 +89,7 @@ func (c SetCluster) clipped() Command        { return c }
 func (c SetJob) clipped() Command            { return c }
 func (c SetMember) clipped() Command         { return c }
 func (c SetPlan) clipped() Command           { return c }
-func (c SetStandstill) clipped() Command     { return c }
+func (c SetSnapshotPause) clipped() Command  { return c }
 func (c SettleFiring) clipped() Command      { return c }
 func (c SettleWindow) clipped() Command      { return c }
 func (c StartAttempt) clipped() Command      { return c }

@@ -125,7 +125,7 @@ func (c *correction) operation(o *Operation) {
 	}
 	o.Steps = eachOf(o.Steps, func(step *Step) {
 		c.past(&step.Since)
-		step.Parts = eachOf(step.Parts, func(p *Part) { c.past(&p.Ended) })
+		step.Assignments = eachOf(step.Assignments, func(p *Assignment) { c.past(&p.Ended) })
 	})
 }
 
@@ -201,8 +201,8 @@ func (c *correction) round(r *Round) {
 	next := chain.SlotAt(c.now).WindowFirst()
 	if c.isFuture(r.Skipped.UnixMilli()) {
 		r.Skipped = next - 1
-		r.Gaps = withoutFunc(r.Gaps, func(g Gap) bool { return g.First >= next })
-		r.Gaps = eachOf(r.Gaps, func(g *Gap) { g.Last = min(g.Last, r.Skipped) })
+		r.Gaps = withoutFunc(r.Gaps, func(g UncountedSlots) bool { return g.First >= next })
+		r.Gaps = eachOf(r.Gaps, func(g *UncountedSlots) { g.Last = min(g.Last, r.Skipped) })
 		c.count++
 	}
 	if n := len(r.Windows); n > 0 && c.isFuture(r.Windows[n-1].First.UnixMilli()) {

@@ -29,13 +29,13 @@ func TestCorrectTimes(t *testing.T) {
 	s.Homes = map[string]Home{"a": {Restored: future}}
 	s.Operations = []Operation{{ID: 1, Outcome: Running, Started: future, Steps: []Step{{Since: future}}, Deadline: future + hour}}
 	s.Backups = map[string]Backup{
-		"ahead":  {Operation: 1, Created: future, Ended: future + 1, Expires: future + 1 + day, Of: Stored{HeadTime: now - 3*day}},
-		"sound":  {Operation: 2, Created: now - 2*day, Ended: now - 2*day, Of: Stored{HeadTime: now - 2*day}},
-		"behind": {Operation: 3, Created: 1000, Ended: 2000, Expires: 2000 + 7*day, Of: Stored{HeadTime: now - day}},
+		"ahead":  {Operation: 1, Created: future, Ended: future + 1, Expires: future + 1 + day, Of: BackupContents{HeadTime: now - 3*day}},
+		"sound":  {Operation: 2, Created: now - 2*day, Ended: now - 2*day, Of: BackupContents{HeadTime: now - 2*day}},
+		"behind": {Operation: 3, Created: 1000, Ended: 2000, Expires: 2000 + 7*day, Of: BackupContents{HeadTime: now - day}},
 	}
 	s.Jobs = map[string]Job{"j": {File: &JobFile{Modified: future}, Items: []Item{{Created: future, Expires: future + day}}}}
 	s.Round.Windows = []Window{{First: window - chain.WindowSlots}, {First: futureWindow}}
-	s.Round.Gaps = []Gap{{First: window, Last: futureWindow - 1}}
+	s.Round.Gaps = []UncountedSlots{{First: window, Last: futureWindow - 1}}
 	s.Round.Skipped = futureWindow - 1
 	before := bytesOf(t, s)
 
@@ -51,7 +51,7 @@ func TestCorrectTimes(t *testing.T) {
 		{"expiry of a token", got.Tokens["timed"].Expires, now + day},
 		{"expiry of a token without one", got.Tokens["endless"].Expires, 0},
 		{"expiry of a token from a sound clock", got.Tokens["sound"].Expires, future},
-		{"admission", got.Admitted("b"), now},
+		{"admission", got.InviteUsedAt("b"), now},
 		{"last restore", got.Homes["a"].Restored, now},
 		{"deadline", got.Operations[0].Deadline, now + hour},
 		{"date of a backup from the future", got.Backups["ahead"].Created, now - 2*day - 1},

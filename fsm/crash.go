@@ -58,7 +58,7 @@ func (s *State) revertAfterLateCrash(e Entry, o Operation, crashed string) {
 			s.revertDesired(id, o.Kind, o.ID, *o.Roll)
 		}
 	}
-	if c := s.Cluster; c.Proven != nil && c.Overlaid == o.Roll.Overlaid {
+	if c := s.Cluster; c.PreviousOverlay != nil && c.OverlayRevision == o.Roll.OverlayRevision {
 		s.discardOverlay(e, o)
 	}
 }
@@ -75,20 +75,20 @@ func (o Operation) Crashed() bool { return len(o.Roll.Crashed) > 0 || o.ChangeFa
 func (o Operation) ChangeFailedBy(cause Cause) bool {
 	return slices.ContainsFunc(o.Steps, func(step Step) bool {
 		return (step.Name == StepRestart || step.Name == StepSwitch) &&
-			slices.ContainsFunc(step.Parts, func(p Part) bool { return p.Has(cause) })
+			slices.ContainsFunc(step.Assignments, func(p Assignment) bool { return p.Has(cause) })
 	})
 }
 
 // LastUpgrade returns the last finished upgrade that left a member on a version, and the member's previous version (""
 // if unknown). ok is false if no upgrade installed that version.
 func (s *State) LastUpgrade(member, tag string) (last Operation, previous string, ok bool) {
-	for _, o := range s.Remembered() {
+	for _, o := range s.KnownOperations() {
 		if o.Kind != KindUpgrade || o.Outcome == Running || o.Roll.Upgrade.Tag != tag || !slices.Contains(o.Roll.Done, member) {
 			continue
 		}
 		last = o
 		ok = true
-		if before := o.Roll.Before[member].Runs.Tag; before != tag {
+		if before := o.Roll.Before[member].Reported.Tag; before != tag {
 			previous = before
 		}
 	}
@@ -100,9 +100,9 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 // is that its node is too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
-	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
+	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Reported.Tag))
 	if r.Upgrade == nil || !ok || !last.Crashed() {
 		return false
 	}
-	return r.Upgrade.Tag == previous && s.Homes[member].Runs.Tag == previous && s.VersionInUse() >= crashSince
+	return r.Upgrade.Tag == previous && s.Homes[member].Reported.Tag == previous && s.VersionInUse() >= crashSince
 }

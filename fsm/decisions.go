@@ -38,7 +38,7 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 			add(o.fixedByRollback(id), "rolled back configuration", id, 1)
 		case o.Kind == KindUpgrade && slices.Contains(o.Roll.Done, id):
 			add(true, "upgrade", id, 1)
-			add(o.Roll.Before[id].Runs.Tag != o.Roll.Upgrade.Tag, "switch", id, 2)
+			add(o.Roll.Before[id].Reported.Tag != o.Roll.Upgrade.Tag, "switch", id, 2)
 		case o.Kind == KindRestore && o.Task.Member == id:
 			add(o.Task.Auto, "automatic restore", id, maxPromptRestores)
 			add(!o.Task.Auto, "restore", id, 1)
@@ -46,7 +46,7 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 		}
 	}
 	if o.Kind == KindRollout {
-		add(o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0, "checked overlay", "", 1)
+		add(o.Roll.OverlayRevision == s.Cluster.OverlayRevision && len(o.Roll.Done) > 0, "checked overlay", "", 1)
 		add(o.Roll.Discarded != 0, "discarded overlay", "", 1)
 	}
 	if t := o.Task; t != nil && s.usesRepository(t.Repository) {
@@ -82,7 +82,7 @@ func (s *State) keepDecisions(before []Operation) {
 	s.Decisions = slices.Concat(s.Decisions, evicted)
 	newer := map[subject]int{}
 	var kept []Operation
-	for _, o := range slices.Backward(s.Remembered()) {
+	for _, o := range slices.Backward(s.KnownOperations()) {
 		if o.Outcome == Running {
 			continue
 		}
@@ -99,9 +99,9 @@ func (s *State) keepDecisions(before []Operation) {
 	s.Decisions = kept
 }
 
-// Remembered returns Operations and Decisions, oldest first. A rule that depends on a finished operation must read this
+// KnownOperations returns Operations and Decisions, oldest first. A rule that depends on a finished operation must read this
 // list, and subjectsOf must cover that operation. The caller must not modify the result.
-func (s *State) Remembered() []Operation {
+func (s *State) KnownOperations() []Operation {
 	if len(s.Decisions) == 0 {
 		return s.Operations
 	}

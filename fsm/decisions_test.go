@@ -36,7 +36,7 @@ func TestDecisionsOutlastTheListOfOperations(t *testing.T) {
 func TestAFirstFailureIsNotForgotten(t *testing.T) {
 	const cured = "restart b, bad b slow, undo b ! x, ok b, failed"
 	s := playRollout(t, afterSweeps(t, playRollout(t, withBackup(t), cured)), cured)
-	if got := s.Homes["b"].Refused; got != "c2" {
+	if got := s.Homes["b"].RefusedConfig; got != "c2" {
 		t.Errorf("got refused configuration %q, want c2", got)
 	}
 }
@@ -82,7 +82,7 @@ func TestAClusterAtVersion8KeepsItsRules(t *testing.T) {
 		t.Errorf("got prompt restores %v, want %v", prompt, want)
 	}
 	s = afterSweeps(t, playRollout(t, s, "restart b, bad b crashed, undo b ! x, ok b, failed"))
-	if s.Level > 8 || len(s.Decisions) > 0 || s.Homes["b"].Refused != "" {
-		t.Errorf("got level %d, %d decisions and refused %q, want what version 8 gives", s.Level, len(s.Decisions), s.Homes["b"].Refused)
+	if s.Level > 8 || len(s.Decisions) > 0 || s.Homes["b"].RefusedConfig != "" {
+		t.Errorf("got level %d, %d decisions and refused %q, want what version 8 gives", s.Level, len(s.Decisions), s.Homes["b"].RefusedConfig)
 	}
 }

@@ -87,8 +87,8 @@ func TestLegacyTexts(t *testing.T) {
 			t.Errorf("%s %q: %+v, want %+v", c.kind, c.text, got, c.want)
 		}
 	}
-	if !(Part{Text: "waits: it holds the lease"}).Has(CauseHoldsLease) ||
-		!(Part{Text: "needs a chain snapshot (x): y"}).Has(CauseNeedsSnapshot) || (Part{Text: "x"}).Has(CauseHoldsLease) {
+	if !(Assignment{Text: "waits: it holds the lease"}).Has(CauseHoldsLease) ||
+		!(Assignment{Text: "needs a chain snapshot (x): y"}).Has(CauseNeedsSnapshot) || (Assignment{Text: "x"}).Has(CauseHoldsLease) {
 		t.Error("the text of a part is misread")
 	}
 	if got := (Operation{Reason: "b: manager: it ended (hint: x); its last lines: y"}).Summary(); got != "b: it ended" {
@@ -109,10 +109,10 @@ func TestDetailsDoNotDependOnTheText(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	s = play(t, must(t, s, restart("c")), "restart c")
-	report := ReportOperation{ID: newest(t, s).ID, Number: newest(t, s).Number(), Member: "c", Incarnation: inc("c", 0)}
+	report := ReportOperation{ID: newest(t, s).ID, Number: newest(t, s).StepNumber(), Member: "c", Incarnation: inc("c", 0)}
 	report.Cause, report.Ended, report.Fault, report.Summary = CauseHoldsLease, true, "long", "short"
 	s = play(t, must(t, s, report), "failed")
-	if o := newest(t, s); !o.Steps[o.Number()-1].Parts[0].Has(CauseHoldsLease) || o.Summary() != "c: short" {
+	if o := newest(t, s); !o.Steps[o.StepNumber()-1].Assignments[0].Has(CauseHoldsLease) || o.Summary() != "c: short" {
 		t.Errorf("%+v has the summary %q", o, o.Summary())
 	}
 }

@@ -5,7 +5,7 @@ package fsm
 
 // HistoryCompleteSince is for State.History, which retains some older incidents too.
 func (s *State) HistoryCompleteSince() int64 {
-	recent, complete := s.Recent()
+	recent, complete := s.RecentHistory()
 	if complete {
 		return 0
 	}

@@ -39,7 +39,7 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 }
 
 // lostSpan returns the period in which the lost history may have fired jobs, and whether a recorded outage covers it.
-func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
+func (c FenceHistory) lostSpan(s *State, now int64) (lost LogGap, marked bool) {
 	// maxUnnoticed is the longest time, in ms, that the lost history could have continued without the proposer. A longer
 	// time would show in our log as an outage.
 	const maxUnnoticed = 90_000

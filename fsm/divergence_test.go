@@ -14,7 +14,7 @@ func TestFenceHistory(t *testing.T) {
 	fence := func(leaseEnd chain.Slot) *State {
 		c := FenceHistory{LeaseEnd: leaseEnd, Lines: []int64{before.History[0].At, common, at - 1}}
 		s, r := before.Apply(Entry{Index: before.Index + 1, At: at, By: "c", Command: c})
-		if want := (Unrecorded{Since: common, Until: at}); r.Err != nil || s.Unrecorded != want {
+		if want := (LogGap{Since: common, Until: at}); r.Err != nil || s.Unrecorded != want {
 			t.Fatalf("got %+v and the error %v, want %+v", s.Unrecorded, r.Err, want)
 		}
 		return s
@@ -38,24 +38,24 @@ func TestFenceHistory(t *testing.T) {
 
 func TestTheSpanOfALostHistory(t *testing.T) {
 	const hour, now = 3_600_000, 100 * 3_600_000
-	putBack := Unrecorded{9 * hour, 10 * hour}
+	putBack := LogGap{9 * hour, 10 * hour}
 	for name, c := range map[string]struct {
-		outage Unrecorded
+		outage LogGap
 		ended  int64
-		want   Unrecorded // zero: nothing is marked
+		want   LogGap // zero: nothing is marked
 	}{
-		"it ended in the outage": {putBack, 10*hour - 1, Unrecorded{}},
-		"it went on beside ours": {putBack, 11 * hour, Unrecorded{9 * hour, 11*hour + 90_000}},
-		"a later outage":         {Unrecorded{11 * hour, 13 * hour}, 12 * hour, Unrecorded{hour, 12*hour + 90_000}},
-		"no outage":              {Unrecorded{}, 10 * hour, Unrecorded{hour, 10*hour + 90_000}},
-		"its clock was behind":   {putBack, 1, Unrecorded{hour, now}},
-		"its clock was ahead":    {putBack, 2 * now, Unrecorded{9 * hour, now}},
+		"it ended in the outage": {putBack, 10*hour - 1, LogGap{}},
+		"it went on beside ours": {putBack, 11 * hour, LogGap{9 * hour, 11*hour + 90_000}},
+		"a later outage":         {LogGap{11 * hour, 13 * hour}, 12 * hour, LogGap{hour, 12*hour + 90_000}},
+		"no outage":              {LogGap{}, 10 * hour, LogGap{hour, 10*hour + 90_000}},
+		"its clock was behind":   {putBack, 1, LogGap{hour, now}},
+		"its clock was ahead":    {putBack, 2 * now, LogGap{9 * hour, now}},
 	} {
 		s := atMinute(t, 0, leased(t), putJob(scheduled(JobSchedule{})))
 		s.History, s.Unrecorded = s.History[:2], c.outage
 		s.History[0].At, s.History[1].At = hour, 10*hour
 		s, r := s.Apply(Entry{Index: s.Index + 1, At: now, By: "c", Command: FenceHistory{Lines: []int64{hour}, Ended: c.ended}})
-		if got := (Unrecorded{s.Jobs["j"].LostSince, s.Jobs["j"].Lost.Until}); r.Err != nil || got != c.want {
+		if got := (LogGap{s.Jobs["j"].LostSince, s.Jobs["j"].Lost.Until}); r.Err != nil || got != c.want {
 			t.Errorf("%s: got %+v and the error %v, want %+v", name, got, r.Err, c.want)
 		}
 	}

@@ -38,8 +38,8 @@ func TestFinalBlocksNeedVersion7(t *testing.T) {
 	for _, c := range []Command{
 		Extend{Final: final}, Release{Final: final}, rollback, GrantHandoff{Grant: rollback}, Reclaim{Grant: &rollback},
 	} {
-		if Needs(c) != 7 {
-			t.Errorf("%s needs version %d", c.Kind(), Needs(c))
+		if MinVersionOf(c) != 7 {
+			t.Errorf("%s needs version %d", c.Kind(), MinVersionOf(c))
 		}
 	}
 }

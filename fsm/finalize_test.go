@@ -13,16 +13,16 @@ func TestFinalizeUpgrade(t *testing.T) {
 		s = must(t, s, PutMember{m})
 	}
 	finalize := FinalizeUpgrade{Version: 6, Members: seen}
-	if err := s.Understood(finalize); err != nil || s.VersionInUse() != 5 || s.Understood(NoteGap{}) == nil {
+	if err := s.CheckAllCanDecode(finalize); err != nil || s.VersionInUse() != 5 || s.CheckAllCanDecode(NoteGap{}) == nil {
 		t.Fatalf("before: %v, version %d", err, s.VersionInUse())
 	}
-	if err := s.Understood(FinalizeUpgrade{Version: EntryVersion + 1, Members: seen}); !errors.Is(err, ErrNotYet) {
+	if err := s.CheckAllCanDecode(FinalizeUpgrade{Version: EntryVersion + 1, Members: seen}); !errors.Is(err, ErrNotYet) {
 		t.Errorf("a version that this program cannot read: %v", err)
 	}
 	for _, m := range []Member{member("b", 1), member("c", 0)} { // restarted or joined since the check
 		m.EntryVersion = 5
 		changed := must(t, s, PutMember{m})
-		if err := changed.Understood(finalize); !errors.Is(err, ErrNotYet) {
+		if err := changed.CheckAllCanDecode(finalize); !errors.Is(err, ErrNotYet) {
 			t.Errorf("%s was not seen: %v", m.ID, err)
 		}
 		if got := must(t, changed, finalize).Members[m.ID].EntryVersion; got != 5 {

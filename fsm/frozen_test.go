@@ -72,8 +72,8 @@ func TestFreeze(t *testing.T) {
 	}
 	witness := member("w", 0)
 	witness.Witness = true
-	birth = append(birth, PutMember{witness}, grantOf(1, "a", inc("a", 0), 100, 107, "the first fit candidate"), PutHome{"b", Runs{Tag: "v1.0.0", Config: "c1"}}, restart("b"), CancelOperation{ID: 8})
-	birth = append(birth, SetStandstill{}, SetStandstill{Halted: true}, SetStandstill{End: true},
+	birth = append(birth, PutMember{witness}, grantOf(1, "a", inc("a", 0), 100, 107, "the first fit candidate"), PutHome{"b", NodeReport{Tag: "v1.0.0", Config: "c1"}}, restart("b"), CancelOperation{ID: 8})
+	birth = append(birth, SetSnapshotPause{}, SetSnapshotPause{Long: true}, SetSnapshotPause{End: true},
 		StartOperation{Name: KindRestart, Strict: true}, ReportOperation{ID: 8, Number: 1, Deadline: 1})
 	for i, c := range birth {
 		put(Entry{At: int64(1000 * (i + 1)), By: "a", Command: c})
@@ -132,8 +132,8 @@ func TestFreeze(t *testing.T) {
 	const first = chain.Slot(8400 + 12)
 	start(PutWindow{Window{"alice", first, 12, 12, 0, "ssssssssssss"}})
 	start(SettleWindow{Window{"alice", first, 12, 0, 12, "mmmmmmmmmmmm"}})
-	start(NoteGap{Gap{first + 12, first + 59}})
-	start(FillGap{Gap{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}}})
+	start(NoteGap{UncountedSlots{first + 12, first + 59}})
+	start(FillGap{UncountedSlots{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}}})
 	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
 	start(PatchCluster{ChainID: &otherChain})
 	start(failoverTo(w.live, "b"))
@@ -177,25 +177,25 @@ func TestFreeze(t *testing.T) {
 	}
 	for _, o := range w.live.RunningOperations() {
 		start(CancelOperation{ID: o.ID, EndBy: 1})
-		start(FinishOperation{ID: o.ID, Number: o.Number(), Outcome: Canceled})
+		start(FinishOperation{ID: o.ID, Number: o.StepNumber(), Outcome: Canceled})
 	}
-	start(PutHome{"s", Runs{Tag: "v1.0.0", Config: "c1"}})
+	start(PutHome{"s", NodeReport{Tag: "v1.0.0", Config: "c1"}})
 	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
-		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c2"}, OnEvidence: true,
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c2"}, RefuseOnlyIfAtFault: true,
 	}}, "restart s")
 	start(CancelOperation{ID: newest(t, w.live).ID, EndBy: 1}, "canceled")
 	start(FenceHistory{LeaseEnd: w.live.Lease.Last, Lines: []int64{1000, 2000}, Ended: 3000})
 	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
-		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c3"}, OnEvidence: true,
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c3"}, RefuseOnlyIfAtFault: true,
 	}}, "restart s", "ok s")
 	start(NoteCrash{ID: newest(t, w.live).ID, Member: "s", Exit: "sigsegv"}, "failed")
 	start(StartOperation{Name: KindRestore, Deadline: int64(w.live.Index+9) * 1000, Task: &Task{
 		Given: true, Member: "s", Backup: "g1", Limit: 60_000,
 	}}, "fetch s", "ok s", "replace s", "ok s", "done")
 	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
-		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c4"}, OnEvidence: true,
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c4"}, RefuseOnlyIfAtFault: true,
 	}}, "restart s", "ok s")
-	start(FailTrial{ID: newest(t, w.live).ID, Verdict: Verdict{Member: "s", Reason: "it hangs"}}, "failed")
+	start(FailTrial{ID: newest(t, w.live).ID, Verdict: TrialFailure{Member: "s", Reason: "it hangs"}}, "failed")
 	start(EndTrial{Member: "s", Operation: newest(t, w.live).ID})
 	start(withP2P("p", "p:9876", EntryVersion))
 	start(withP2P("p", "p:9877", EntryVersion))
@@ -203,7 +203,7 @@ func TestFreeze(t *testing.T) {
 	start(StartOperation{Name: KindUpgrade, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
 		Members: []string{"s"}, Limit: 60_000, Upgrade: &Upgrade{Tag: "v2.0.0"},
 	}}, "stage s", "ok s", "switch s", "ok s", "done")
-	start(PutHome{"s", Runs{Tag: "v3.0.0", Config: "c1", Replaces: "v2.0.0"}})
+	start(PutHome{"s", NodeReport{Tag: "v3.0.0", Config: "c1", Replaces: "v2.0.0"}})
 	for _, scan := range []struct{ repository, from string }{{"former", ""}, {"renamed", "former"}} {
 		start(StartOperation{Name: KindScan, Deadline: int64(w.live.Index+9) * 1000, Task: &Task{
 			Repository: scan.repository, Limit: 60_000,
@@ -242,7 +242,7 @@ func frozenStepsOfVersion13() []step {
 	}
 	fire := fireJob(func(c *FireJob) { c.On = &Runner{Member: "s", Incarnation: inc("s", 0)} })
 	replaceOverlay := func(s *State) Command {
-		return PatchCluster{Overlay: ptr("max-clients = 9\n"), ReplacesOverlay: ptr(s.Cluster.Overlaid)}
+		return PatchCluster{Overlay: ptr("max-clients = 9\n"), ReplacesOverlay: ptr(s.Cluster.OverlayRevision)}
 	}
 	yieldBefore := func(later uint64) step {
 		return func(s *State) Command { return Yield{From: s.Lease.Last + 1, BeforeEpoch: s.Lease.Epoch + later} }

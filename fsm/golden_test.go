@@ -112,7 +112,7 @@ func rolledOn(o Operation) string {
 		return ""
 	}
 	var text strings.Builder
-	for _, p := range o.Current().Parts {
+	for _, p := range o.Current().Assignments {
 		switch {
 		case p.Fault != "":
 			fmt.Fprintf(&text, "; %s failed", p.Member)
@@ -191,12 +191,12 @@ func changes(before, after *State, result Result) (lines []string) {
 			if h.Restored != 0 {
 				restored = fmt.Sprint(", restored at ", h.Restored)
 			}
-			say("home    %s is to run %q %q, runs %q %q, offers %q, refuses %q%s", id, h.Tag, h.Config, h.Runs.Tag, h.Runs.Config, h.Runs.Offers, h.Refused, restored)
+			say("home    %s is to run %q %q, runs %q %q, offers %q, refuses %q%s", id, h.Tag, h.Config, h.Reported.Tag, h.Reported.Config, h.Reported.OfferedConfig, h.RefusedConfig, restored)
 		}
 	}
 	lines = append(lines, catalogueChanges(before, after)...)
-	if c := after.Cluster; c.Overlay != before.Cluster.Overlay || (c.Proven == nil) != (before.Cluster.Proven == nil) {
-		say("overlay %q, proved %v", c.Overlay, c.Proven == nil)
+	if c := after.Cluster; c.Overlay != before.Cluster.Overlay || (c.PreviousOverlay == nil) != (before.Cluster.PreviousOverlay == nil) {
+		say("overlay %q, proved %v", c.Overlay, c.PreviousOverlay == nil)
 	}
 	if after.Level != before.Level {
 		say("level   %d", after.Level)

@@ -6,24 +6,24 @@ import (
 
 // Home holds the desired and the reported version and configuration of a member's node. Since version 3.
 type Home struct {
-	Tag     string `json:"tag,omitempty"`     // version to run; "" keeps the current one
-	Config  string `json:"config,omitempty"`  // hash of the configuration to run; "" keeps the current one
-	Runs    Runs   `json:"runs,omitzero"`     // reported by the member
-	Refused string `json:"refused,omitempty"` // hash of a configuration that failed on this member
+	Tag           string     `json:"tag,omitempty"`     // version to run; "" keeps the current one
+	Config        string     `json:"config,omitempty"`  // hash of the configuration to run; "" keeps the current one
+	Reported      NodeReport `json:"runs,omitzero"`     // reported by the member
+	RefusedConfig string     `json:"refused,omitempty"` // hash of a configuration that failed on this member
 
 	Restored int64 `json:"restored,omitempty"` // Unix ms of the last attempt to restore it from a backup; version 4
 
 	Trial Trial `json:"trial,omitzero"` // version 10
 }
 
-// Runs is what a member reports about its node.
-type Runs struct {
-	Tag    string `json:"tag,omitempty"`
-	Config string `json:"config,omitempty"` // hash
-	Offers string `json:"offers,omitempty"` // hash of a new configuration on disk, awaiting rollout
-	Auto   bool   `json:"auto,omitempty"`   // roll Offers out automatically
+// Reported is what a member reports about its node.
+type NodeReport struct {
+	Tag           string `json:"tag,omitempty"`
+	Config        string `json:"config,omitempty"` // hash
+	OfferedConfig string `json:"offers,omitempty"` // hash of a new configuration on disk, awaiting rollout
+	Auto          bool   `json:"auto,omitempty"`   // roll Offers out automatically
 
-	Overlaid uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
+	OverlayRevision uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
 
 	// Replaces is the version from which an operator has switched to Tag by hand. If that is the desired version, Tag
 	// takes its place. The state does not store it. Since version 12.
@@ -32,28 +32,28 @@ type Runs struct {
 
 // PutHome reports the version and configuration of a member's node. Since version 3.
 type PutHome struct {
-	Member string `json:"member"`
-	Runs   Runs   `json:"runs"`
+	Member   string     `json:"member"`
+	Reported NodeReport `json:"runs"`
 }
 
 func (PutHome) Kind() string { return "home.put" }
 
-func (c PutHome) minVersion() uint32 { return versionIf(12, c.Runs.Replaces != "") }
+func (c PutHome) minVersion() uint32 { return versionIf(12, c.Reported.Replaces != "") }
 
 func (c PutHome) apply(s *State, _ Entry) error {
 	if m, ok := s.Members[c.Member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", c.Member)
 	}
-	for _, text := range []string{c.Runs.Tag, c.Runs.Config, c.Runs.Offers} {
+	for _, text := range []string{c.Reported.Tag, c.Reported.Config, c.Reported.OfferedConfig} {
 		if text != "" && !isValidName(text) {
 			return ErrMemberBad.with("%q is too long or contains invalid characters", clip(text))
 		}
 	}
 	h := s.Homes[c.Member]
-	h.Runs = c.Runs
-	h.Runs.Replaces = ""
-	if h.Tag != "" && h.Tag == c.Runs.Replaces && c.Runs.Tag != "" {
-		h.Tag = c.Runs.Tag
+	h.Reported = c.Reported
+	h.Reported.Replaces = ""
+	if h.Tag != "" && h.Tag == c.Reported.Replaces && c.Reported.Tag != "" {
+		h.Tag = c.Reported.Tag
 	}
 	s.Homes = withKey(s.Homes, c.Member, h)
 	s.confirmOverlay()
@@ -65,15 +65,15 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 	if !stepStopsNodes(step.Name) || kind == KindRestart {
 		return
 	}
-	for _, p := range step.Parts {
+	for _, p := range step.Assignments {
 		if step.Name == StepUndo {
 			s.revertDesired(p.Member, kind, id, *r)
 			continue
 		}
 		h := s.Homes[p.Member]
 		before := h
-		if known := r.Before[p.Member].Runs.Tag; before.Runs.Tag == "" && known != "" && s.useVersion(trialSince) {
-			before.Runs.Tag = known // a restarted manager reports no version until its node starts
+		if known := r.Before[p.Member].Reported.Tag; before.Reported.Tag == "" && known != "" && s.useVersion(trialSince) {
+			before.Reported.Tag = known // a restarted manager reports no version until its node starts
 		}
 		r.Before = withKey(r.Before, p.Member, before)
 		switch kind {
@@ -81,8 +81,8 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 			h.Tag = r.Upgrade.Tag
 		case KindRollout:
 			h.Config = r.Configs[p.Member]
-			if h.Refused == h.Config {
-				h.Refused = "" // an explicit request retries it
+			if h.RefusedConfig == h.Config {
+				h.RefusedConfig = "" // an explicit request retries it
 			}
 		}
 		s.Homes = withKey(s.Homes, p.Member, h)
@@ -99,14 +99,14 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	switch kind {
 	case KindUpgrade:
 		if !s.LeavesCrashedVersion(r, member) || !s.useVersion(crashSince) {
-			h.Tag = firstNonEmpty(before.Tag, before.Runs.Tag)
+			h.Tag = firstNonEmpty(before.Tag, before.Reported.Tag)
 		}
 	case KindRollout:
-		h.Config = firstNonEmpty(before.Config, before.Runs.Config)
-		switch ran := before.Runs.Config; {
-		case !r.OnEvidence:
-			h.Refused = r.Configs[member]
-		case ran != "" && ran != before.Refused: // a service restart may have changed it since the last rollout
+		h.Config = firstNonEmpty(before.Config, before.Reported.Config)
+		switch ran := before.Reported.Config; {
+		case !r.RefuseOnlyIfAtFault:
+			h.RefusedConfig = r.Configs[member]
+		case ran != "" && ran != before.RefusedConfig: // a service restart may have changed it since the last rollout
 			h.Config = ran
 		}
 	}
@@ -125,7 +125,7 @@ func (o Operation) RevertedBy(finish FinishOperation, member string) bool {
 	blamed := r.Verdict != nil && r.Verdict.Member == member
 	undoesAll := r.Upgrade != nil && r.Upgrade.UndoAll
 	before := r.Before[member]
-	hasNoWayBack := o.Kind == KindUpgrade && before.Tag == "" && before.Runs.Tag == "" // its node could not start before
+	hasNoWayBack := o.Kind == KindUpgrade && before.Tag == "" && before.Reported.Tag == "" // its node could not start before
 	return finish.RevertRest && (blamed || undoesAll) && !hasNoWayBack
 }
 
@@ -142,16 +142,16 @@ func (s *State) cleanUpHomes(e Entry, o Operation) {
 		if !slices.Contains(r.Members, id) || !o.RevertedBy(finish, id) {
 			continue
 		}
-		failed = !r.OnEvidence || s.evaluateConfig(o, id) || failed
+		failed = !r.RefuseOnlyIfAtFault || s.evaluateConfig(o, id) || failed
 		if r.Upgrade == nil || !r.Upgrade.HardFork || len(r.Done) == 0 {
 			s.revertDesired(id, o.Kind, o.ID, *r)
 		}
 	}
 	c := &s.Cluster
 	switch {
-	case o.Kind != KindRollout || c.Proven == nil || c.Overlaid != r.Overlaid: // a newer overlay has its own rollout
+	case o.Kind != KindRollout || c.PreviousOverlay == nil || c.OverlayRevision != r.OverlayRevision: // a newer overlay has its own rollout
 	case o.Outcome == Done:
-		c.Proven = nil
+		c.PreviousOverlay = nil
 	case failed:
 		s.discardOverlay(e, o)
 	}
@@ -161,9 +161,9 @@ func (s *State) cleanUpHomes(e Entry, o Operation) {
 // discardOverlay restores the previous overlay, because a rollout has failed with the current one.
 func (s *State) discardOverlay(e Entry, o Operation) {
 	c := &s.Cluster
-	c.Overlay = *c.Proven
-	c.Proven = nil
-	c.Overlaid = e.Index
+	c.Overlay = *c.PreviousOverlay
+	c.PreviousOverlay = nil
+	c.OverlayRevision = e.Index
 	s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
 	if s.useVersion(decisionsSince) {
 		o.Roll = new(*o.Roll)
@@ -195,14 +195,14 @@ func (s *State) forgetMember(e Entry, id string) {
 		}
 		o.Steps = slices.Clone(o.Steps)
 		last := &o.Steps[len(o.Steps)-1]
-		last.Parts = slices.Clone(last.Parts)
-		switch at := slices.IndexFunc(last.Parts, func(p Part) bool { return p.Member == id && p.Ended == 0 }); {
+		last.Assignments = slices.Clone(last.Assignments)
+		switch at := slices.IndexFunc(last.Assignments, func(p Assignment) bool { return p.Member == id && p.Ended == 0 }); {
 		case at < 0:
 		case stepStopsNodes(last.Name) || o.Task != nil:
-			last.Parts[at].Ended = max(e.At, 1)
-			last.Parts[at].Fault = "it is no member any more"
+			last.Assignments[at].Ended = max(e.At, 1)
+			last.Assignments[at].Fault = "it is no member any more"
 		default:
-			last.Parts = slices.Delete(last.Parts, at, at+1)
+			last.Assignments = slices.Delete(last.Assignments, at, at+1)
 		}
 		s.Operations = slices.Clone(s.Operations)
 		s.Operations[i] = o

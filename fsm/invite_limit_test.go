@@ -33,7 +33,7 @@ func TestUsedAndExpiredInvitesLeaveRoom(t *testing.T) {
 	brief := inviteOf("brief", "y")
 	brief.Expires = stamp(s, nil).At + 1
 	s = must(t, s, PutInvite{brief}, PutInvite{inviteOf("last", "z")})
-	if _, kept := s.Invites["brief"]; kept || len(s.Invites) != maxInvites+1 || s.Admitted("m9") == 0 {
+	if _, kept := s.Invites["brief"]; kept || len(s.Invites) != maxInvites+1 || s.InviteUsedAt("m9") == 0 {
 		t.Errorf("got %d invites, want all but the expired one", len(s.Invites))
 	}
 	must(t, s, UseInvite{"i0", hash1, "m0"})
@@ -45,8 +45,8 @@ func TestUsedInvitesAreBoundedButMembersKeepTheirs(t *testing.T) {
 		id := fmt.Sprint("j", i)
 		s = must(t, s, PutInvite{inviteOf(id, id)}, UseInvite{id, hash1, id})
 	}
-	if len(s.Invites) > maxInvites+1 || s.Admitted("x") == 0 {
-		t.Errorf("got %d invites and the admission time %d", len(s.Invites), s.Admitted("x"))
+	if len(s.Invites) > maxInvites+1 || s.InviteUsedAt("x") == 0 {
+		t.Errorf("got %d invites and the admission time %d", len(s.Invites), s.InviteUsedAt("x"))
 	}
 }
 

@@ -28,7 +28,7 @@ type Job struct {
 	Former FormerSchedules `json:"former,omitempty"` // since version 12
 
 	// Displaced lists the dropped firings, oldest first. Since version 8.
-	Displaced []Displaced `json:"displaced,omitempty"`
+	Displaced []DroppedFirings `json:"displaced,omitempty"`
 
 	Lost      LostLog `json:"lost,omitzero"`        // end of a gap in the log. Since version 7
 	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of that gap; 0: unknown. Since version 8

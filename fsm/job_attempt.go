@@ -28,18 +28,18 @@ type Attempt struct {
 	Advanced int64  `json:"advanced"`           // Unix ms: the last report that showed progress, or the start
 }
 
-// Ending says how a report ends its attempt. The values are stored.
-type Ending string
+// AttemptEnd says how a report ends its attempt. The values are stored.
+type AttemptEnd string
 
 // The endings of an attempt.
 const (
-	EndFinal Ending = "final"
-	EndLater Ending = "later" // try again later, without an alarm or using up a retry
-	EndError Ending = "error"
+	EndFinal AttemptEnd = "final"
+	EndLater AttemptEnd = "later" // try again later, without an alarm or using up a retry
+	EndError AttemptEnd = "error"
 
 	// For action jobs only. Since version 7.
-	EndUnneeded Ending = "unneeded" // the job's program found nothing to do
-	EndInDoubt  Ending = "in_doubt" // the chain cannot rule out that the firing is a repeat
+	EndUnneeded AttemptEnd = "unneeded" // the job's program found nothing to do
+	EndInDoubt  AttemptEnd = "in_doubt" // the chain cannot rule out that the firing is a repeat
 )
 
 // StartAttempt hands a waiting piece to a runner. Attempts must equal Firing.Attempts.
@@ -57,12 +57,12 @@ type ReportAttempt struct {
 	Attempt uint64 `json:"attempt"`
 	Order   uint32 `json:"order"` // 1 for the first report
 
-	Cursor   uint32 `json:"cursor,omitempty"` // the last finished block
-	State    string `json:"state,omitempty"`  // JSON; replaces Job.State
-	Progress uint64 `json:"progress,omitempty"`
-	Items    []Item `json:"items,omitempty"`
-	Text     string `json:"text,omitempty"`
-	End      Ending `json:"end,omitempty"`
+	Cursor   uint32     `json:"cursor,omitempty"` // the last finished block
+	State    string     `json:"state,omitempty"`  // JSON; replaces Job.State
+	Progress uint64     `json:"progress,omitempty"`
+	Items    []Item     `json:"items,omitempty"`
+	Text     string     `json:"text,omitempty"`
+	End      AttemptEnd `json:"end,omitempty"`
 
 	Block uint32 `json:"block,omitempty"` // with an action's EndFinal: the irreversible block that has it
 	// BlockTime is that block's timestamp in Unix ms. JobSchedule.After counts from this time, not from finality.
@@ -90,7 +90,7 @@ func (c ReportAttempt) minVersion() uint32 {
 }
 
 // withoutTransaction reports whether the ending is valid only for an action that has no transaction.
-func (e Ending) withoutTransaction() bool { return e == EndUnneeded || e == EndInDoubt }
+func (e AttemptEnd) withoutTransaction() bool { return e == EndUnneeded || e == EndInDoubt }
 
 func (AbandonAttempt) Kind() string { return "job.abandon" }
 
@@ -233,7 +233,7 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 	switch tx := j.Firing.Tx; {
 	case c.Order != p.Attempt.Order+1:
 		return ErrReportOrder.with("got %d, expected %d", c.Order, p.Attempt.Order+1)
-	case !slices.Contains([]Ending{"", EndFinal, EndLater, EndError, EndUnneeded, EndInDoubt}, c.End),
+	case !slices.Contains([]AttemptEnd{"", EndFinal, EndLater, EndError, EndUnneeded, EndInDoubt}, c.End),
 		c.End.withoutTransaction() && (j.Spec.Kind != JobAction || tx != nil):
 		return ErrReport.with("it cannot end with %q", c.End)
 	case c.State != "" && (j.Spec.Kind == JobAction || j.Spec.Range.Parallel > 1):
@@ -308,7 +308,7 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		p.Laters = 0
 		p.FailedOn = j.Runner
 		// An action whose outcome is unknown has not failed yet [J4]. Items have their own retries.
-		f.Failed = f.Failed || (p.Failures > j.Spec.Retries && !j.Unsettled()) || f.Trigger.Kind == TriggerRemoval
+		f.Failed = f.Failed || (p.Failures > j.Spec.Retries && !j.OutcomeUnknown()) || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
 	for i, next := range f.Pieces { // record when a piece became available, for scheduling workers

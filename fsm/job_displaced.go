@@ -2,9 +2,9 @@ package fsm
 
 import "slices"
 
-// Displaced records one or more consecutive firings (runs) of a job that were dropped, because the queue was full or
+// DroppedFirings records one or more consecutive firings (runs) of a job that were dropped, because the queue was full or
 // the job waited past its due time.
-type Displaced struct {
+type DroppedFirings struct {
 	At    int64  `json:"at"`              // Unix ms: when the first was due
 	Block uint32 `json:"block,omitempty"` // Trigger.Block of the first
 	Count uint64 `json:"n"`
@@ -16,7 +16,7 @@ func (s *State) recordDisplaced(j *Job, now int64, first Trigger, count uint64) 
 	if count == 0 || !s.useVersion(8) {
 		return
 	}
-	list := append(slices.Clone(j.Displaced), Displaced{At: first.At, Block: first.Block, Count: count})
+	list := append(slices.Clone(j.Displaced), DroppedFirings{At: first.At, Block: first.Block, Count: count})
 	if len(list) > maxDisplaced {
 		list[0].Count += list[1].Count
 		list = slices.Delete(list, 1, 2)

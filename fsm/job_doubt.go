@@ -21,8 +21,8 @@ const (
 // InDoubt reports whether the job's action may have taken effect through a transaction that was never recorded.
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
-// Unsettled reports whether the outcome of the job's firing (current run) is unknown. Such a firing does not fail.
-func (j Job) Unsettled() bool { return j.InDoubt() || (j.Firing != nil && j.Firing.Tx != nil) }
+// OutcomeUnknown reports whether the outcome of the job's firing (current run) is unknown. Such a firing does not fail.
+func (j Job) OutcomeUnknown() bool { return j.InDoubt() || (j.Firing != nil && j.Firing.Tx != nil) }
 
 // DoubtExpires reports whether the job's firing is in doubt but may be skipped once it is late. That is the case if it
 // has no transaction and the schedule will fire again.
@@ -76,7 +76,7 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 // repeated. If an earlier mark is unresolved, its period is extended.
 //
 // A cluster still at entry version 6 cannot store the marks, so it disables the affected actions instead.
-func (s *State) markPossibleRepeats(e Entry, lost Unrecorded) {
+func (s *State) markPossibleRepeats(e Entry, lost LogGap) {
 	canProve := s.useVersion(proofSince)
 	live := s.useVersion(outageSince)
 	before := s.Jobs
@@ -158,7 +158,7 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 	switch {
 	case err != nil:
 		return err
-	case !j.Unsettled() || c.Firing != j.NextFiring():
+	case !j.OutcomeUnknown() || c.Firing != j.NextFiring():
 		return ErrJobSettle.with("the outcome of firing %d of %q is not in doubt", c.Firing, c.ID)
 	}
 	f := j.Firing

@@ -34,7 +34,7 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 		s.markOverdueActions(e)
 	}
 	if c.Outage {
-		s.markPossibleRepeats(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
+		s.markPossibleRepeats(e, LogGap{Since: min(s.completeUntil(), e.At), Until: e.At})
 		if e.At < s.Continuity.At-inclusionWindow { // a clock was ahead; jobs must not wait until that time
 			s.capGapEnds(e.At)
 		}

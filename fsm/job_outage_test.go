@@ -26,9 +26,9 @@ func atMinute(t *testing.T, minute int64, s *State, steps ...step) *State {
 // wantSpan checks that the firing needs a proof for the time between two minutes, with the usual margins.
 func wantSpan(t *testing.T, s *State, from, to int64) {
 	t.Helper()
-	want := Unrecorded{lostUntil + from*60_000 - 2000, lostUntil + to*60_000 + inclusionWindow}
-	if j := s.Jobs["j"]; !j.NeedsProof() || s.SpanOfDoubt(j) != want {
-		t.Errorf("got the span %+v (needs a proof: %t), want %+v", s.SpanOfDoubt(j), j.NeedsProof(), want)
+	want := LogGap{lostUntil + from*60_000 - 2000, lostUntil + to*60_000 + inclusionWindow}
+	if j := s.Jobs["j"]; !j.NeedsProof() || s.LogGapOf(j) != want {
+		t.Errorf("got the span %+v (needs a proof: %t), want %+v", s.LogGapOf(j), j.NeedsProof(), want)
 	}
 }
 

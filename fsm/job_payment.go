@@ -9,7 +9,7 @@ import (
 )
 
 // A job that is renamed, or removed and added again, gets a new record, and would pay as if for the first time. So an
-// action job continues from every job that has made the same payment [J9]. job_payment_twin.go has the rules for two
+// action job continues from every job that has made the same payment [J9]. job_payment_duplicate.go has the rules for two
 // such jobs that exist at the same time.
 
 const (
@@ -104,7 +104,7 @@ func (s *State) rememberPayment(j Job, e Entry) {
 		return
 	}
 	p := paymentOf(j)
-	if j.Unsettled() {
+	if j.OutcomeUnknown() {
 		p = paymentAfterFiring(j)
 		p.Succeeded = max(p.Succeeded, e.At)
 	}

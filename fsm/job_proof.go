@@ -15,14 +15,14 @@ const unprovenSince = 10
 // creation.
 const foundingSince = 11
 
-// Unrecorded is a gap in the raft log, as a period in Unix ms. Since is 0 if its start is unknown.
-type Unrecorded struct {
+// LogGap is a gap in the raft log, as a period in Unix ms. Since is 0 if its start is unknown.
+type LogGap struct {
 	Since int64 `json:"since,omitempty"`
 	Until int64 `json:"until"`
 }
 
 // mergeIfClose returns next, merged with u if the members had no time to submit their job files between the two.
-func (u Unrecorded) mergeIfClose(next Unrecorded) Unrecorded {
+func (u LogGap) mergeIfClose(next LogGap) LogGap {
 	if next.Since > u.Until+inclusionWindow {
 		return next
 	}
@@ -30,11 +30,11 @@ func (u Unrecorded) mergeIfClose(next Unrecorded) Unrecorded {
 }
 
 // joined returns the shortest period that covers both. u may be empty.
-func (u Unrecorded) joined(other Unrecorded) Unrecorded {
+func (u LogGap) joined(other LogGap) LogGap {
 	if u.Until == 0 {
 		return other
 	}
-	return Unrecorded{Since: min(u.Since, other.Since), Until: max(u.Until, other.Until)}
+	return LogGap{Since: min(u.Since, other.Since), Until: max(u.Until, other.Until)}
 }
 
 // NeedsProof reports whether the job's firing (run) must not sign, because it may repeat an action that is missing from
@@ -106,7 +106,7 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 	if when.After == 0 && when.AtBlock == 0 {
 		return
 	}
-	var lost Unrecorded
+	var lost LogGap
 	switch modified := j.File.Modified; {
 	case modified < s.Members[e.By].Joined && s.useVersion(foundingSince):
 		lost.Until = max(s.earliestJoin(), s.Unrecorded.Until)
@@ -124,21 +124,21 @@ func (s *State) markPreexistingJob(j *Job, e Entry) {
 	}
 }
 
-// SpanOfDoubt returns the period in which the job's current firing may have taken effect without being recorded.
-func (s *State) SpanOfDoubt(j Job) Unrecorded {
+// LogGapOf returns the period in which the job's current firing may have taken effect without being recorded.
+func (s *State) LogGapOf(j Job) LogGap {
 	// clockMargin is how far a block's timestamp may precede the firing's due time, in ms.
 	const clockMargin = 2000
 	f := j.Firing
 	when := j.Spec.When
-	span := Unrecorded{Since: f.Started - clockMargin}
+	span := LogGap{Since: f.Started - clockMargin}
 	if f.Trigger.MayRepeat {
-		span = Unrecorded{Until: f.Started + inclusionWindow}
+		span = LogGap{Until: f.Started + inclusionWindow}
 		jobs := withKey(s.Jobs, j.Spec.ID, j)
-		lost := Unrecorded{}
+		lost := LogGap{}
 		for _, id := range followedJobs(jobs, j.Spec.ID) { // a triggering job's gap may be wider than j's
 			if marked := jobs[id]; marked.Lost.Until != 0 {
-				lost = lost.joined(Unrecorded{Since: marked.LostSince, Until: marked.Lost.Until})
-				span = Unrecorded{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + inclusionWindow}
+				lost = lost.joined(LogGap{Since: marked.LostSince, Until: marked.Lost.Until})
+				span = LogGap{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + inclusionWindow}
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 		span.Since = max(span.Since, j.earliestDue(f.Trigger)-clockMargin)
 	}
 	if f.Tx != nil {
-		span = Unrecorded{Since: min(span.Since, f.Started-clockMargin), Until: max(span.Until, f.Tx.Expires)}
+		span = LogGap{Since: min(span.Since, f.Started-clockMargin), Until: max(span.Until, f.Tx.Expires)}
 	}
 	span.Since = max(span.Since, s.afterLastTransaction(j))
 	return span
@@ -171,8 +171,8 @@ func (s *State) afterLastTransaction(j Job) int64 {
 	return 0
 }
 
-// ClearFiring lets a firing sign, after an attempt has proved from the chain that it is not a repeat. Since version 8.
-type ClearFiring struct {
+// AllowSigning lets a firing sign, after an attempt has proved from the chain that it is not a repeat. Since version 8.
+type AllowSigning struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
 	// Unproven is set if the contract shows only that a repeat is harmless, not that the action never ran.
@@ -180,11 +180,11 @@ type ClearFiring struct {
 	Unproven bool `json:"unproven,omitempty"`
 }
 
-func (ClearFiring) Kind() string { return "job.clear" }
+func (AllowSigning) Kind() string { return "job.clear" }
 
-func (c ClearFiring) minVersion() uint32 { return versionIf(unprovenSince, c.Unproven) }
+func (c AllowSigning) minVersion() uint32 { return versionIf(unprovenSince, c.Unproven) }
 
-func (c ClearFiring) apply(s *State, e Entry) error {
+func (c AllowSigning) apply(s *State, e Entry) error {
 	j, _, err := s.attempt(c.ID, c.Attempt)
 	switch {
 	case err != nil:

@@ -2,10 +2,10 @@ package fsm
 
 import "testing"
 
-func clearFiring(s *State) Command { return ClearFiring{ID: "j", Attempt: attemptAt(s, 0).ID} }
+func clearFiring(s *State) Command { return AllowSigning{ID: "j", Attempt: attemptAt(s, 0).ID} }
 
 func clearByContract(s *State) Command {
-	return ClearFiring{ID: "j", Attempt: attemptAt(s, 0).ID, Unproven: true}
+	return AllowSigning{ID: "j", Attempt: attemptAt(s, 0).ID, Unproven: true}
 }
 
 func fireFollower(s *State) Command {
@@ -59,7 +59,7 @@ func TestAFollowerHasTheSpanOfTheJobThatItFollows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := s.SpanOfDoubt(s.Jobs["k"]); got.Until != lostUntil+inclusionWindow ||
+	if got := s.LogGapOf(s.Jobs["k"]); got.Until != lostUntil+inclusionWindow ||
 		got.Until-got.Since < thirtyDays-60_000 {
 		t.Errorf("got %+v, want the month before %d", got, lostUntil)
 	}
@@ -119,9 +119,9 @@ func TestAFollowerSearchesBackToTheFirstLoss(t *testing.T) {
 	} {
 		s := atMinute(t, 0, newCluster(t), confirmLog(false), follower("k", "j"))
 		s = atMinute(t, 5, s, append(first, succeed, fireFollower)...)
-		if k := s.Jobs["k"]; !k.NeedsProof() || s.SpanOfDoubt(k).Since > lostUntil {
+		if k := s.Jobs["k"]; !k.NeedsProof() || s.LogGapOf(k).Since > lostUntil {
 			t.Errorf("%s: got the span %+v (needs a proof: %t), want it to begin by %d",
-				name, s.SpanOfDoubt(k), k.NeedsProof(), int64(lostUntil))
+				name, s.LogGapOf(k), k.NeedsProof(), int64(lostUntil))
 		}
 	}
 }

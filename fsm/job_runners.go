@@ -19,9 +19,9 @@ type Worker struct {
 
 // LastReport identifies a report that ended an attempt.
 type LastReport struct {
-	Attempt uint64 `json:"attempt"`
-	Order   uint32 `json:"order"`
-	End     Ending `json:"end"`
+	Attempt uint64     `json:"attempt"`
+	Order   uint32     `json:"order"`
+	End     AttemptEnd `json:"end"`
 }
 
 // WorkOf returns the job and the piece that a worker is working on. A worker has at most one attempt at a time.
@@ -89,7 +89,7 @@ func (h JobHost) Clipped() JobHost {
 
 func (c PutWorker) apply(s *State, e Entry) error {
 	const forgetAfter = 10 * 60 * 1000
-	invalid := func(name string) bool { return !JobName(name) }
+	invalid := func(name string) bool { return !IsValidJobName(name) }
 	if invalid(c.Name) || len(c.Can) == 0 || len(c.Can) > MaxAbilities || slices.ContainsFunc(c.Can, invalid) {
 		return ErrJob.with("a worker needs a name and 1 to %d abilities, each of up to %d lowercase letters, digits, "+
 			"'-' or '_'", MaxAbilities, MaxJobID)

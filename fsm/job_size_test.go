@@ -15,7 +15,7 @@ func TestFiringsLeaveHistoryAndBackupsAlone(t *testing.T) {
 	for i := range 10_000 { // every other one fails, which is the most that the history can hear of
 		s = walkJob(t, s, fireJob(), []step{succeed, failPiece(0)}[i%2])
 	}
-	if recent, _ := s.Recent(); failover.Details().Cause != CauseFailover || !slices.Contains(recent, failover) {
+	if recent, _ := s.RecentHistory(); failover.Details().Cause != CauseFailover || !slices.Contains(recent, failover) {
 		t.Errorf("%+v is not among the %d recent lines", failover, len(recent))
 	}
 	j := s.Jobs["j"]

@@ -130,8 +130,8 @@ func (j JobSpec) hourlyFirings() int64 {
 	return (hour + period - 1) / period
 }
 
-// JobName reports whether text can name a job, a worker or a capability: lowercase letters, digits, '-' and '_'.
-func JobName(text string) bool {
+// IsValidJobName reports whether text can name a job, a worker or a capability: lowercase letters, digits, '-' and '_'.
+func IsValidJobName(text string) bool {
 	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-_"
 	return text != "" && len(text) <= MaxJobID && text[0] != '-' && strings.Trim(text, alphabet) == ""
 }
@@ -142,7 +142,7 @@ func (j JobSpec) Check() error {
 	const tenYears = 3650 * 24 * 3_600_000
 	durations := []int64{j.When.Every, j.When.After, j.Jitter, j.Late, j.Timeout, j.Stall, j.Backoff, j.Keep}
 	switch size := encodedSize(j); {
-	case !JobName(j.ID):
+	case !IsValidJobName(j.ID):
 		return ErrJob.with("the name %q must have 1 to %d lowercase letters, digits, '-' or '_'", j.ID, MaxJobID)
 	case size > MaxJobSpec:
 		return ErrJob.with("its definition takes %d bytes; the limit is %d", size, MaxJobSpec)
@@ -185,7 +185,7 @@ func (w JobSchedule) check() error {
 		return ErrJob.with("a time zone needs a cron expression")
 	case strings.HasPrefix(w.On, "job."):
 		return ErrJob.with("a job cannot be triggered by another job's event")
-	case w.Follows != "" && !JobName(w.Follows):
+	case w.Follows != "" && !IsValidJobName(w.Follows):
 		return ErrJob.with("it cannot follow %.64q, which is not the name of a job", w.Follows)
 	}
 	return nil
@@ -202,7 +202,7 @@ func (j JobSpec) checkKind() error {
 		return ErrJob.with("only an action job can have actions")
 	case j.Kind == JobCommand && !j.HasProgram:
 		return ErrJob.with("a command job needs a program")
-	case (j.Kind == JobWorker) != JobName(j.Needs), j.Kind == JobWorker && (j.HasProgram || j.Member != ""):
+	case (j.Kind == JobWorker) != IsValidJobName(j.Needs), j.Kind == JobWorker && (j.HasProgram || j.Member != ""):
 		return ErrJob.with(
 			"a worker job needs an ability and cannot have a program or member; other kinds cannot have an ability")
 	}

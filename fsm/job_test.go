@@ -333,7 +333,7 @@ func TestJobItems(t *testing.T) {
 }
 
 func TestJobWorkers(t *testing.T) {
-	if Needs(PutToken{Token{Role: RoleWorker}}) != 6 || Needs(PutToken{Token{Role: RoleAdmin}}) != 2 {
+	if MinVersionOf(PutToken{Token{Role: RoleWorker}}) != 6 || MinVersionOf(PutToken{Token{Role: RoleAdmin}}) != 2 {
 		t.Error("only the role worker needs entry version 6")
 	}
 	s := walkJob(t, withWorker(t), putJob(inPieces(2)), fireJob())

@@ -201,7 +201,7 @@ func (m *machine) draw(t *rapid.T) Command {
 	case "cancel":
 		return CancelOperation{ID: m.drawRolling(t).ID}
 	case "home":
-		return PutHome{id, Runs{Tag: rapid.SampledFrom(tags).Draw(t, "tag"), Config: rapid.SampledFrom(tags).Draw(t, "config"), Offers: rapid.SampledFrom(tags).Draw(t, "offers")}}
+		return PutHome{id, NodeReport{Tag: rapid.SampledFrom(tags).Draw(t, "tag"), Config: rapid.SampledFrom(tags).Draw(t, "config"), OfferedConfig: rapid.SampledFrom(tags).Draw(t, "offers")}}
 	case "overlay":
 		return PatchCluster{Overlay: ptr(rapid.SampledFrom(tags).Draw(t, "overlay")), TakeOver: rapid.SampledFrom([]*bool{nil, ptr(true), ptr(false)}).Draw(t, "take over")}
 	case "task":

@@ -244,7 +244,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if o, ok := s.HandoffOf(c.ID); ok && c.Ban {
 		return ErrBusy.with("%s %d from %q to %q involves this member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
 	}
-	if o, ok := s.Working(c.ID); ok {
+	if o, ok := s.OperationStopping(c.ID); ok {
 		return ErrBusy.with("%s %d has stopped the node of %q", o.Kind, o.ID, c.ID)
 	}
 	s.Invites = dropInvites(s.Invites, unusedInviteOf(c.ID))

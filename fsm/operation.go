@@ -44,10 +44,10 @@ const (
 
 // Step is one step of an operation.
 type Step struct {
-	Name     string `json:"name"`
-	Assignee string `json:"assignee"`        // member id; "" means the leader
-	Since    int64  `json:"since"`           // Unix ms
-	Parts    []Part `json:"parts,omitempty"` // one per member that performs the step; empty if the leader does
+	Name        string       `json:"name"`
+	Assignee    string       `json:"assignee"`        // member id; "" means the leader
+	Since       int64        `json:"since"`           // Unix ms
+	Assignments []Assignment `json:"parts,omitempty"` // one per member that performs the step; empty if the leader does
 }
 
 // The kinds of operations, and the steps of a handoff in their order (docs/design/lease.md, "Handoff").
@@ -182,7 +182,7 @@ func (ExpireOperation) Kind() string { return "operation.expire" }
 func (c StartOperation) minVersion() uint32 {
 	return max(versionIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), versionIf(4, c.Task != nil),
 		versionIf(6, c.Vacant),
-		versionIf(7, c.Strict), versionIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
+		versionIf(7, c.Strict), versionIf(configFaultSince, c.Roll != nil && c.Roll.RefuseOnlyIfAtFault),
 		versionIf(8, (c.Task != nil && c.Task.Prompt) || acceptsDowntime(c.Roll, c.Task)),
 		versionIf(9, c.Task.hasHistoryOptions()), versionIf(10, c.Task.usesGivenSnapshot()),
 		versionIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
@@ -256,13 +256,13 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return ErrEnded.with("the handoff's parent, operation %d, is not a running operation that stops nodes", c.Parent)
 	}
 	h := *c.Handoff
-	if _, stopped := s.Working(h.To); stopped {
+	if _, stopped := s.OperationStopping(h.To); stopped {
 		return ErrHandoff.with("the node of %q is being restarted", h.To)
 	}
-	if other, ok := s.Halted(h.To); ok && other.Task != nil { // version 3 allowed this for non-backups
+	if other, ok := s.OperationPausing(h.To); ok && other.Task != nil { // version 3 allowed this for non-backups
 		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot: %s %d", h.To, other.Kind, other.ID)
 	}
-	if t := s.Standstill; t.Member == h.To && t.Halted && t.Active(e.At) {
+	if t := s.SnapshotPause; t.Member == h.To && t.Long && t.Active(e.At) {
 		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot", h.To)
 	}
 	target, ok := s.Members[h.To]
@@ -344,8 +344,8 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 	if c.Step == "" {
 		return ErrStep.with("an expiry must specify its step")
 	}
-	if o.isRollOrTask() && c.Number != o.Number() {
-		return ErrStep.with("operation %d is at step %d, not %d", c.ID, o.Number(), c.Number)
+	if o.isRollOrTask() && c.Number != o.StepNumber() {
+		return ErrStep.with("operation %d is at step %d, not %d", c.ID, o.StepNumber(), c.Number)
 	}
 	if o.Outcome == Running && e.At <= o.Deadline {
 		return ErrDeadline.with("operation %d has %d ms left", c.ID, o.Deadline-e.At)

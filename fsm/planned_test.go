@@ -68,17 +68,17 @@ func TestNothingIsWrittenThatAMemberCannotRead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Understood(c); (err != nil) != (k.since > 4) {
+		if err := s.CheckAllCanDecode(c); (err != nil) != (k.since > 4) {
 			t.Errorf("%s, of version %d: %v", kind, k.since, err)
 		}
 	}
 	for _, c := range []Command{
 		PatchCluster{Maintenance: ptr(true), Until: 1}, SetMember{ID: "b", Maintenance: ptr(true), Until: 1}, PutWindow{Window{Slots: "s"}}, PutMember{Member{Until: 1}}, SetCluster{Cluster{MaintenanceUntil: 1}},
 	} {
-		if s.Understood(c) == nil {
+		if s.CheckAllCanDecode(c) == nil {
 			t.Errorf("%s is written, with a field that b does not know", c.Kind())
 		}
-		if err := withPlannedHandoff(t).Understood(c); err != nil {
+		if err := withPlannedHandoff(t).CheckAllCanDecode(c); err != nil {
 			t.Errorf("all members know it: %v", err)
 		}
 	}

@@ -44,10 +44,10 @@ func TestAReaderWaitsForOlderMembers(t *testing.T) {
 	older := member("a", 0)
 	older.EntryVersion = 5
 	s := must(t, New(), PutMember{older})
-	if err := s.Understood(asReader(member("r", 0))); !errors.Is(err, ErrNotYet) {
+	if err := s.CheckAllCanDecode(asReader(member("r", 0))); !errors.Is(err, ErrNotYet) {
 		t.Errorf("a reader: %v", err)
 	}
-	if err := s.Understood(PutMember{member("b", 0)}); err != nil {
+	if err := s.CheckAllCanDecode(PutMember{member("b", 0)}); err != nil {
 		t.Errorf("another member: %v", err)
 	}
 }

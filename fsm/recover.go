@@ -57,7 +57,7 @@ func (s *State) Recovered(r Recovery) *State {
 		next.Level = max(next.Level, 2)
 	}
 	next.markPossibleRepeats(Entry{Index: s.Index, At: r.At, By: r.By},
-		Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
+		LogGap{recorded, max(r.At, r.Beyond.UnixMilli())})
 	if isRepeat {
 		next.Lease.Last = max(s.Lease.Last, r.Beyond)
 		return &next

@@ -33,9 +33,9 @@ const (
 	lostWithin   = 600_000 // a later member.lost line is unrelated to the failover
 )
 
-// Recent returns the newest part of the history, which has no gaps. complete is false if earlier lines may have been
+// RecentHistory returns the newest part of the history, which has no gaps. complete is false if earlier lines may have been
 // dropped, even ones from the same entry as the first line.
-func (s *State) Recent() (lines []Event, complete bool) {
+func (s *State) RecentHistory() (lines []Event, complete bool) {
 	return s.History[max(0, len(s.History)-maxHistory):], len(s.History) < maxHistory
 }
 

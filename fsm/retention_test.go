@@ -67,7 +67,7 @@ func TestFloodsEvictNoIncident(t *testing.T) {
 			if !slices.Equal(got, want) {
 				t.Errorf("retained %v, want %v", got, want)
 			}
-			if recent, complete := s.Recent(); complete || len(recent) != maxHistory || recent[0].Index < s.Index-maxHistory {
+			if recent, complete := s.RecentHistory(); complete || len(recent) != maxHistory || recent[0].Index < s.Index-maxHistory {
 				t.Errorf("%d recent lines from entry %d of %d, complete %v", len(recent), recent[0].Index, s.Index, complete)
 			}
 		})

@@ -52,9 +52,9 @@ type Roll struct {
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
-	// OnEvidence makes a failed rollout mark a configuration as refused only if there is evidence against it.
+	// RefuseOnlyIfAtFault makes a failed rollout mark a configuration as refused only if there is evidence against it.
 	// Since version 8.
-	OnEvidence bool `json:"on_evidence,omitempty"`
+	RefuseOnlyIfAtFault bool `json:"on_evidence,omitempty"`
 	// Downtime lets the operation stop the cluster's only node, even if it holds the lease. Since version 8.
 	Downtime bool `json:"downtime,omitempty"`
 
@@ -66,15 +66,15 @@ type Roll struct {
 	Undone []string        `json:"undone,omitempty"` // members that were rolled back
 	Fault  string          `json:"fault,omitempty"`  // why it failed; once set, the operation only rolls back
 	Cancel bool            `json:"cancel,omitempty"` // an operator asked to stop after the current member
-	// Overlaid is the revision of the cluster-wide config.ini overlay (Cluster.Overlaid) at the start of a rollout, if
+	// OverlayRevision is the revision of the cluster-wide config.ini overlay (Cluster.Overlaid) at the start of a rollout, if
 	// the rollout applies that revision.
-	Overlaid uint64 `json:"overlaid,omitempty"`
+	OverlayRevision uint64 `json:"overlaid,omitempty"`
 	// Crashed lists the finished members whose nodes crashed later, and how. Since version 9.
 	Crashed map[string]string `json:"crashed,omitempty"`
 	// Discarded is the log index at which a failure reverted the overlay. Since version 9.
 	Discarded uint64 `json:"discarded,omitempty"`
 	// Verdict says why the change proved unstable (see Trial). Since version 10.
-	Verdict *Verdict `json:"verdict,omitempty"`
+	Verdict *TrialFailure `json:"verdict,omitempty"`
 }
 
 // Upgrade selects the version, the time and how failures are handled.
@@ -99,8 +99,8 @@ type TableRow struct {
 	Value string `json:"value"`
 }
 
-// Part is one member's part of a step.
-type Part struct {
+// AssignmentOf is one member's part of a step.
+type Assignment struct {
 	Member      string `json:"member"`
 	Incarnation string `json:"incarnation"`       // at the step's start; if it changes, the node was restarted
 	Percent     int    `json:"percent,omitempty"` // 0 to 100
@@ -115,14 +115,14 @@ type Part struct {
 // Rolling reports whether o is a rolling operation.
 func (o Operation) Rolling() bool { return o.Roll != nil }
 
-// Number returns the current step's number, starting at 1.
-func (o Operation) Number() int { return len(o.Steps) }
+// StepNumber returns the current step's number, starting at 1.
+func (o Operation) StepNumber() int { return len(o.Steps) }
 
-// Over reports whether the step is finished: all parts have ended, one has failed, or one has succeeded where that is
+// Finished reports whether the step is finished: all parts have ended, one has failed, or one has succeeded where that is
 // enough. It is always true for a step that the leader performs: only the leader knows when that is finished.
-func (s Step) Over() bool {
+func (s Step) Finished() bool {
 	running := 0
-	for _, p := range s.Parts {
+	for _, p := range s.Assignments {
 		switch {
 		case p.Ended == 0:
 			running++
@@ -139,7 +139,7 @@ func (s Step) Over() bool {
 func (s Step) Faults() string {
 	var faults, members []string
 	failed := 0
-	for _, p := range s.Parts {
+	for _, p := range s.Assignments {
 		if p.Fault == "" {
 			continue
 		}
@@ -151,7 +151,7 @@ func (s Step) Faults() string {
 		faults = append(faults, p.Fault)
 		members = append(members, p.Member)
 	}
-	if s.Name == StepTrigger && failed < len(s.Parts) { // only one member has to see the trigger
+	if s.Name == StepTrigger && failed < len(s.Assignments) { // only one member has to see the trigger
 		return ""
 	}
 	for i, names := range members {
@@ -160,34 +160,34 @@ func (s Step) Faults() string {
 	return strings.Join(members, "; ")
 }
 
-// Part returns a member's part.
-func (s Step) Part(member string) (Part, bool) {
-	if i := slices.IndexFunc(s.Parts, func(p Part) bool { return p.Member == member }); i >= 0 {
-		return s.Parts[i], true
+// AssignmentOf returns a member's part.
+func (s Step) AssignmentOf(member string) (Assignment, bool) {
+	if i := slices.IndexFunc(s.Assignments, func(p Assignment) bool { return p.Member == member }); i >= 0 {
+		return s.Assignments[i], true
 	}
-	return Part{}, false
+	return Assignment{}, false
 }
 
 func stepStopsNodes(step string) bool { return opstep.Of(step).Stops }
 
 // hasFailed reports whether a part failed or is unfinished, as after a missed deadline.
-func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Over() }
+func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Finished() }
 
-// Working returns the operation whose current step may have stopped a member's node.
-func (s *State) Working(member string) (Operation, bool) {
+// OperationStopping returns the operation whose current step may have stopped a member's node.
+func (s *State) OperationStopping(member string) (Operation, bool) {
 	for _, o := range s.Operations {
-		if p, ok := o.Current().Part(member); ok && o.Outcome == Running && stepStopsNodes(o.Current().Name) && p.Ended == 0 {
+		if p, ok := o.Current().AssignmentOf(member); ok && o.Outcome == Running && stepStopsNodes(o.Current().Name) && p.Ended == 0 {
 			return o, true
 		}
 	}
 	return Operation{}, false
 }
 
-// Halted returns the operation for which a member's nodeos is writing a chain snapshot. nodeos blocks until that is
+// OperationPausing returns the operation for which a member's nodeos is writing a chain snapshot. nodeos blocks until that is
 // done.
-func (s *State) Halted(member string) (Operation, bool) {
+func (s *State) OperationPausing(member string) (Operation, bool) {
 	for _, o := range s.RunningOperations() {
-		if p, ok := o.Current().Part(member); ok && o.Current().Name == StepSnapshot && p.Ended == 0 {
+		if p, ok := o.Current().AssignmentOf(member); ok && o.Current().Name == StepSnapshot && p.Ended == 0 {
 			return o, true
 		}
 	}
@@ -204,8 +204,8 @@ func (s *State) HardFork() (Operation, bool) {
 	return Operation{}, false
 }
 
-// Left returns the members that a rolling operation has yet to handle, except removed ones and witnesses.
-func (s *State) Left(o Operation) []string {
+// RemainingMembers returns the members that a rolling operation has yet to handle, except removed ones and witnesses.
+func (s *State) RemainingMembers(o Operation) []string {
 	var left []string
 	for _, id := range o.Roll.Members {
 		if m, ok := s.Members[id]; ok && m.HasNode() && !slices.Contains(o.Roll.Done, id) {

@@ -17,10 +17,10 @@ type ReportOperation struct {
 	Ended       bool   `json:"ended,omitempty"`
 	Fault       string `json:"fault,omitempty"` // only in the final report of a failed part
 
-	Stored  *Stored `json:"stored,omitempty"`  // in StepStore's final report: what the backup contains; version 4
-	Damaged bool    `json:"damaged,omitempty"` // Fault reports a damaged backup; version 4
-	Summary string  `json:"summary,omitempty"` // as in Part; version 6
-	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
+	Stored  *BackupContents `json:"stored,omitempty"`  // in StepStore's final report: what the backup contains; version 4
+	Damaged bool            `json:"damaged,omitempty"` // Fault reports a damaged backup; version 4
+	Summary string          `json:"summary,omitempty"` // as in Part; version 6
+	Cause   Cause           `json:"cause,omitempty"`   // as in Part; version 6
 
 	Deadline  int64 `json:"deadline,omitempty"`  // extends the step's deadline, as work progresses; version 7
 	Remaining int64 `json:"remaining,omitempty"` // repository size in bytes when StepSweep ends; version 11
@@ -67,7 +67,7 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	if err != nil {
 		return err
 	}
-	part, ok := o.Current().Part(c.Member)
+	part, ok := o.Current().AssignmentOf(c.Member)
 	switch {
 	case !ok:
 		return ErrStep.with("%q does not take part in step %d of operation %d", c.Member, c.Number, c.ID)
@@ -111,14 +111,14 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 // report records a part of the current step. When the step is over, the deadline is extended so that the leader can
 // start the next one. Even if the member's clock is wrong, the deadline never moves earlier, and the extension is
 // bounded.
-func (o *Operation) report(part Part, at int64) {
+func (o *Operation) report(part Assignment, at int64) {
 	step := o.Current()
-	wasOver := step.Over()
-	step.Parts = slices.Clone(step.Parts)
-	step.Parts[slices.IndexFunc(step.Parts, func(p Part) bool { return p.Member == part.Member })] = part
+	wasOver := step.Finished()
+	step.Assignments = slices.Clone(step.Assignments)
+	step.Assignments[slices.IndexFunc(step.Assignments, func(p Assignment) bool { return p.Member == part.Member })] = part
 	o.Steps = slices.Clone(o.Steps)
 	o.Steps[len(o.Steps)-1] = step
-	if !wasOver && step.Over() {
+	if !wasOver && step.Finished() {
 		more := int64(PlanTime)
 		if !o.Disruptive() {
 			more = MaxStep // another operation may have to finish first
@@ -143,14 +143,14 @@ func (r *Roll) markDone(step, member string) {
 	}
 }
 
-// Needless reports whether an upgrade is a no-op, because all its members already report that version.
-func (s *State) Needless(o Operation) bool {
+// IsNoOpUpgrade reports whether an upgrade is a no-op, because all its members already report that version.
+func (s *State) IsNoOpUpgrade(o Operation) bool {
 	if o.Kind != KindUpgrade {
 		return false
 	}
-	return !slices.ContainsFunc(s.Left(o), func(id string) bool {
+	return !slices.ContainsFunc(s.RemainingMembers(o), func(id string) bool {
 		h := s.Homes[id]
-		return h.Runs.Tag != o.Roll.Upgrade.Tag || (h.Tag != "" && h.Tag != h.Runs.Tag)
+		return h.Reported.Tag != o.Roll.Upgrade.Tag || (h.Tag != "" && h.Tag != h.Reported.Tag)
 	})
 }
 
@@ -160,13 +160,13 @@ func (s *State) Needless(o Operation) bool {
 func (s *State) checkFinish(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
-	case c.Number != o.Number():
-		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
+	case c.Number != o.StepNumber():
+		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.StepNumber(), c.Number)
 	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Roll.Cancel || step.hasFailed()):
 		return ErrStep.with("a rolling operation must be canceled with %s", CancelOperation{}.Kind())
-	case c.Outcome != Done, step.Name == StepValidate && s.Needless(o):
+	case c.Outcome != Done, step.Name == StepValidate && s.IsNoOpUpgrade(o):
 		return nil
-	case o.Roll.Fault != "" || len(s.Left(o)) > 0 || len(o.Roll.Crashed) > 0 || o.Roll.Verdict != nil:
+	case o.Roll.Fault != "" || len(s.RemainingMembers(o)) > 0 || len(o.Roll.Crashed) > 0 || o.Roll.Verdict != nil:
 		return ErrStep.with("operation %d has unfinished members", o.ID)
 	case o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork && step.Name != StepResume:
 		return ErrStep.with("a hard fork completes at step %q, not at %q", StepResume, step.Name)
@@ -191,7 +191,7 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 		return ErrStep.with("operation %d is being rolled back, or will end by itself", c.ID)
 	case step.Name == StepArm || step.Name == StepFork || step.Name == StepResume:
 		return ErrStep.with("operation %d is a hard fork that is already under way", c.ID)
-	case !stepStopsNodes(step.Name) || step.Over():
+	case !stepStopsNodes(step.Name) || step.Finished():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Roll.Cancel:
 		return nil

@@ -11,13 +11,15 @@ func reportWith(f func(*ReportOperation)) ReportOperation { return report(2, "b"
 
 func over2(c *ReportOperation)   { c.Percent, c.Ended = 100, true }
 func failing(c *ReportOperation) { c.Ended, c.Fault = true, "exits at once" }
-func part(s *State, member string) Part {
-	p, _ := newest(&testing.T{}, s).Current().Part(member)
+func part(s *State, member string) Assignment {
+	p, _ := newest(&testing.T{}, s).Current().AssignmentOf(member)
 	return p
 }
 func history(s *State) Event                      { return s.History[len(s.History)-1] }
-func putHome(member string, r Runs) PutHome       { return PutHome{member, r} }
-func overlay(s *State) (text string, proven bool) { return s.Cluster.Overlay, s.Cluster.Proven == nil }
+func putHome(member string, r NodeReport) PutHome { return PutHome{member, r} }
+func overlay(s *State) (text string, proven bool) {
+	return s.Cluster.Overlay, s.Cluster.PreviousOverlay == nil
+}
 func taken(text string, proven bool) func(*State) bool {
 	return func(s *State) bool { t, p := overlay(s); return t == text && p == proven }
 }
@@ -31,26 +33,26 @@ func all(checks ...func(*State) bool) func(*State) bool {
 
 var reportRules = []rule{
 	{name: "progress", on: on(restart(), "restart b"), do: report(2, "b"), check: func(s *State) bool {
-		return part(s, "b") == Part{Member: "b", Incarnation: inc("b", 0), Percent: 40, Text: "starting"} && history(s).Kind == "operation.step" && newest(&testing.T{}, s).Deadline == 71_000
+		return part(s, "b") == Assignment{Member: "b", Incarnation: inc("b", 0), Percent: 40, Text: "starting"} && history(s).Kind == "operation.step" && newest(&testing.T{}, s).Deadline == 71_000
 	}},
 	{name: "progress of many words", on: on(restart(), "restart b"),
 		do:    reportWith(func(c *ReportOperation) { c.Text = strings.Repeat("ä", maxPartText) }),
 		check: func(s *State) bool { return len(part(s, "b").Text) == maxPartText }},
 	{name: "the end", on: on(restart(), "restart b"), do: reportWith(over2), check: expectRolling(StepRestart, Running, "", through("b"), until(72_000), func(s *State, o Operation) bool {
-		_, working := s.Working("b")
-		return part(s, "b").Ended == 12_000 && o.Current().Over() && !working && len(s.Left(o)) == 2
+		_, working := s.OperationStopping("b")
+		return part(s, "b").Ended == 12_000 && o.Current().Finished() && !working && len(s.RemainingMembers(o)) == 2
 	})},
 	{name: "the end by a clock that is a year ahead", on: on(restart(), "restart b"), at: 1 << 35, do: reportWith(over2), check: expectRolling(StepRestart, Running, "", until(71_000+PlanTime))},
 	{name: "the end by a clock that is behind", on: on(restart(), "restart b"), at: 5, do: reportWith(over2), check: expectRolling(StepRestart, Running, "", until(71_000))},
 	{name: "the end at the beginning of time", on: on(restart(), "restart b"), at: -1, do: reportWith(over2), check: func(s *State) bool { return part(s, "b").Ended == 1 }},
 	{name: "the end of what stops nobody: it may have to wait for others", on: on(upgrade(), "stage a b c", "ok a", "ok c"), do: report(2, "b", over2), check: expectRolling(StepStage, Running, "", until(14_000+MaxStep))},
 	{name: "more words after that move no deadline", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b c", "ok a")...), at: 900_000, do: report(3, "b"), check: expectRolling(StepTrigger, Running, "", until(16_000+MaxStep))},
-	{name: "one of several", on: on(upgrade(), "stage a b c"), do: reportWith(over2), check: expectRolling(StepStage, Running, "", through(), until(71_000), func(_ *State, o Operation) bool { return !o.Current().Over() })},
+	{name: "one of several", on: on(upgrade(), "stage a b c"), do: reportWith(over2), check: expectRolling(StepStage, Running, "", through(), until(71_000), func(_ *State, o Operation) bool { return !o.Current().Finished() })},
 	{name: "one of several that failed: the others go on", on: on(upgrade(), "stage a b c"), do: reportWith(failing), check: expectRolling(StepStage, Running, "", func(_ *State, o Operation) bool {
-		return !o.Current().Over() && o.Current().Faults() == "b: exits at once"
+		return !o.Current().Finished() && o.Current().Faults() == "b: exits at once"
 	})},
 	{name: "a fault", on: on(restart(), "restart b"), do: reportWith(failing), check: expectRolling(StepRestart, Running, "", through(), func(s *State, o Operation) bool {
-		return o.Current().Over() && o.Roll.Fault == "" && history(s).Kind == "operation.fault" && history(s).Subject == "b" && history(s).Text == "restart 10: restart: exits at once"
+		return o.Current().Finished() && o.Roll.Fault == "" && history(s).Kind == "operation.fault" && history(s).Subject == "b" && history(s).Text == "restart 10: restart: exits at once"
 	})},
 	{name: "a fault before the end", on: on(restart(), "restart b"), do: reportWith(func(c *ReportOperation) { c.Fault = "x" }), want: ErrStep},
 	{name: "after the end", on: on(restart(), "restart b", "ok b"), do: reportWith(over2), want: ErrStep},
@@ -90,11 +92,11 @@ var finishRules = []rule{
 	{name: "canceled after a fault", on: on(restart(), "restart b", "cancel", "bad b x"), do: finish(2, StepRestart, Canceled), want: ErrStep},
 	{name: "done after all, though canceled", on: on(restart("b"), "restart b", "cancel", "ok b"), do: finish(2, StepRestart, Done), check: expectRolling("", Done, "")},
 	{name: "an upgrade to what all run", on: on(upgrade(func(u *Upgrade) { u.Tag = "v1.0.0" })), do: finish(1, StepValidate, Done), check: expectRolling("", Done, "")},
-	{name: "an upgrade to what two run", on: then(on(upgrade()), with(putHome("a", Runs{Tag: "v2.0.0"}), putHome("b", Runs{Tag: "v2.0.0"}))), do: finish(1, StepValidate, Done), want: ErrStep},
+	{name: "an upgrade to what two run", on: then(on(upgrade()), with(putHome("a", NodeReport{Tag: "v2.0.0"}), putHome("b", NodeReport{Tag: "v2.0.0"}))), do: finish(1, StepValidate, Done), want: ErrStep},
 	{name: "an upgrade to what all run, and one is not to", on: func(t testing.TB) *State {
 		s := upgrading("switch b", "bad b x", "failed")(t) // b should run v1.0.0
 		for _, id := range []string{"a", "b", "c"} {
-			s = must(t, s, PutHome{id, Runs{Tag: "v2.0.0"}})
+			s = must(t, s, PutHome{id, NodeReport{Tag: "v2.0.0"}})
 		}
 		return must(t, s, change(upgrade(), func(c *StartOperation) { c.Deadline = 90_000 }))
 	}, do: FinishOperation{ID: 21, Number: 1, Step: StepValidate, Outcome: Done}, want: ErrStep},
@@ -115,7 +117,7 @@ var finishRules = []rule{
 	{name: "rolled out", on: overlaid("restart b", "ok b", "restart c", "ok c", "hand", "handoff b", "restart a", "ok a"), do: FinishOperation{ID: 11, Number: 5, Step: StepRestart, Outcome: Done}, check: all(expectRolling("", Done, "a:c2 b:c2 c:c2"), taken("max-clients = 9", true))},
 	{name: "rolled out, and another overlay was written meanwhile", on: then(overlaid("restart b", "ok b", "restart c", "ok c", "hand", "handoff b", "restart a", "ok a"), with(PatchCluster{Overlay: ptr("max-clients = 8")})), do: FinishOperation{ID: 11, Number: 5, Step: StepRestart, Outcome: Done}, check: all(expectRolling("", Done, "a:c2 b:c2 c:c2"), taken("max-clients = 8", false))},
 	{name: "not rolled out", on: overlaid("restart b", "ok b", "restart c", "bad c exits"), do: FinishOperation{ID: 11, Number: 3, Step: StepRestart, Outcome: Failed}, check: all(expectRolling("", Failed, "b:c2 c:c1!c2"), taken("", true), func(s *State) bool {
-		return s.Cluster.Overlaid == 16 && s.History[len(s.History)-2].Kind == "cluster.overlay" && history(s).Kind == "operation.failed"
+		return s.Cluster.OverlayRevision == 16 && s.History[len(s.History)-2].Kind == "cluster.overlay" && history(s).Kind == "operation.failed"
 	})},
 	{name: "not rolled out, and another overlay was written meanwhile", on: then(overlaid("restart b", "bad b exits"), with(PatchCluster{Overlay: ptr("max-clients = 8")})), do: FinishOperation{ID: 11, Number: 2, Step: StepRestart, Outcome: Failed}, check: all(expectRolling("", Failed, "b:c1!c2"), taken("max-clients = 8", false))},
 	{name: "rolled out, but what one was told of was an earlier overlay", on: func(t testing.TB) *State {
@@ -154,41 +156,41 @@ var cancelRules = []rule{
 }
 
 var homeRules = []rule{
-	{name: "a member says what it runs", on: leased, do: putHome("b", Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Auto: true}), check: func(s *State) bool {
-		return s.Homes["b"] == Home{Runs: Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Auto: true}} && len(s.Homes) == 1 && s.Level == 3
+	{name: "a member says what it runs", on: leased, do: putHome("b", NodeReport{Tag: "v1.0.0", Config: "c1", OfferedConfig: "c2", Auto: true}), check: func(s *State) bool {
+		return s.Homes["b"] == Home{Reported: NodeReport{Tag: "v1.0.0", Config: "c1", OfferedConfig: "c2", Auto: true}} && len(s.Homes) == 1 && s.Level == 3
 	}},
-	{name: "a member does not say what it is to run", on: upgrading("switch b"), do: putHome("b", Runs{Tag: "v3.0.0"}), check: func(s *State) bool { return s.Homes["b"] == Home{Tag: "v2.0.0", Runs: Runs{Tag: "v3.0.0"}} }},
-	{name: "a stranger", on: leased, do: putHome("x", Runs{Tag: "v1.0.0"}), want: ErrMember},
-	{name: "a witness", on: leased, do: putHome("w", Runs{Tag: "v1.0.0"}), want: ErrMember},
-	{name: "a tag of many lines", on: leased, do: putHome("b", Runs{Tag: "a\nb"}), want: ErrMemberBad},
-	{name: "a long configuration", on: leased, do: putHome("b", Runs{Config: strings.Repeat("x", maxNameLength+1)}),
+	{name: "a member does not say what it is to run", on: upgrading("switch b"), do: putHome("b", NodeReport{Tag: "v3.0.0"}), check: func(s *State) bool { return s.Homes["b"] == Home{Tag: "v2.0.0", Reported: NodeReport{Tag: "v3.0.0"}} }},
+	{name: "a stranger", on: leased, do: putHome("x", NodeReport{Tag: "v1.0.0"}), want: ErrMember},
+	{name: "a witness", on: leased, do: putHome("w", NodeReport{Tag: "v1.0.0"}), want: ErrMember},
+	{name: "a tag of many lines", on: leased, do: putHome("b", NodeReport{Tag: "a\nb"}), want: ErrMemberBad},
+	{name: "a long configuration", on: leased, do: putHome("b", NodeReport{Config: strings.Repeat("x", maxNameLength+1)}),
 		want: ErrMemberBad},
-	{name: "a long offer", on: leased, do: putHome("b", Runs{Offers: strings.Repeat("x", maxNameLength+1)}),
+	{name: "a long offer", on: leased, do: putHome("b", NodeReport{OfferedConfig: strings.Repeat("x", maxNameLength+1)}),
 		want: ErrMemberBad},
 
 	{name: "a member goes, and its home", on: withVersions, do: RemoveMember{ID: "b"}, check: func(s *State) bool { _, ok := s.Homes["b"]; return !ok && len(s.Homes) == 2 }},
 	{name: "a member goes whose node is stopped", on: on(restart(), "restart b"), do: RemoveMember{ID: "b"}, want: ErrBusy},
 	{name: "a member goes that was not begun", on: on(restart(), "restart b"), do: RemoveMember{ID: "c", Ban: true}, check: expectRolling(StepRestart, Running, "", func(s *State, o Operation) bool { return o.members() == "a b" && len(o.Roll.Before) == 2 })},
-	{name: "a member goes that is through", on: on(restart(), "restart b", "ok b"), do: RemoveMember{ID: "b"}, check: expectRolling(StepRestart, Running, "", through(), func(_ *State, o Operation) bool { return o.members() == "a c" && len(o.Current().Parts) == 1 })},
-	{name: "a member goes in the middle of its stage", on: on(upgrade(), "stage a b c", "ok a", "ok b"), do: RemoveMember{ID: "c"}, check: expectRolling(StepStage, Running, "", func(s *State, o Operation) bool { return o.Current().Over() && len(o.Current().Parts) == 2 })},
+	{name: "a member goes that is through", on: on(restart(), "restart b", "ok b"), do: RemoveMember{ID: "b"}, check: expectRolling(StepRestart, Running, "", through(), func(_ *State, o Operation) bool { return o.members() == "a c" && len(o.Current().Assignments) == 1 })},
+	{name: "a member goes in the middle of its stage", on: on(upgrade(), "stage a b c", "ok a", "ok b"), do: RemoveMember{ID: "c"}, check: expectRolling(StepStage, Running, "", func(s *State, o Operation) bool { return o.Current().Finished() && len(o.Current().Assignments) == 2 })},
 	{name: "a member goes that failed: that it failed stays", on: upgrading("switch b", "bad b x"), do: RemoveMember{ID: "b"}, check: expectRolling(StepSwitch, Running, "", func(s *State, o Operation) bool { return o.Current().Faults() == "b: x" })},
 	{name: "a member goes from a rollout", on: overlaid("restart b", "ok b"), do: RemoveMember{ID: "c"}, check: expectRolling(StepRestart, Running, "b:c2", func(_ *State, o Operation) bool { return len(o.Roll.Configs) == 2 })},
 	{name: "who was to be rolled back is gone", on: then(upgrading("switch b", "bad b x"), with(RemoveMember{ID: "b"})), do: finish(3, StepSwitch, Failed), check: func(s *State) bool { _, ok := s.Homes["b"]; return !ok }},
-	{name: "who was to be rolled back is gone, and another one has its name", on: then(upgrading("switch b", "bad b x"), with(RemoveMember{ID: "b"}, PutMember{member("b", 1)}, putHome("b", Runs{Tag: "v3.0.0"}))), do: finish(3, StepSwitch, Failed), check: expectRolling("", Failed, "")},
+	{name: "who was to be rolled back is gone, and another one has its name", on: then(upgrading("switch b", "bad b x"), with(RemoveMember{ID: "b"}, PutMember{member("b", 1)}, putHome("b", NodeReport{Tag: "v3.0.0"}))), do: finish(3, StepSwitch, Failed), check: expectRolling("", Failed, "")},
 
 	{name: "an overlay", on: withVersions, do: PatchCluster{Overlay: ptr("a = 1")}, check: func(s *State) bool {
-		return s.Cluster.Overlay == "a = 1" && *s.Cluster.Proven == "" && s.Cluster.Overlaid == 10 && strings.HasSuffix(history(s).Text, ", another overlay, of 5 bytes")
+		return s.Cluster.Overlay == "a = 1" && *s.Cluster.PreviousOverlay == "" && s.Cluster.OverlayRevision == 10 && strings.HasSuffix(history(s).Text, ", another overlay, of 5 bytes")
 	}},
 	{name: "another overlay before the first one was proved", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1")})), do: PatchCluster{Overlay: ptr("a = 2")}, check: func(s *State) bool {
-		return s.Cluster.Overlay == "a = 2" && *s.Cluster.Proven == "" && s.Cluster.Overlaid == 11
+		return s.Cluster.Overlay == "a = 2" && *s.Cluster.PreviousOverlay == "" && s.Cluster.OverlayRevision == 11
 	}},
-	{name: "the overlay of before", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1")})), do: PatchCluster{Overlay: ptr("")}, check: all(taken("", true), func(s *State) bool { return s.Cluster.Overlaid == 11 })},
-	{name: "the same overlay", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1")})), do: PatchCluster{Overlay: ptr("a = 1")}, check: all(taken("a = 1", false), func(s *State) bool { return s.Cluster.Overlaid == 10 })},
+	{name: "the overlay of before", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1")})), do: PatchCluster{Overlay: ptr("")}, check: all(taken("", true), func(s *State) bool { return s.Cluster.OverlayRevision == 11 })},
+	{name: "the same overlay", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1")})), do: PatchCluster{Overlay: ptr("a = 1")}, check: all(taken("a = 1", false), func(s *State) bool { return s.Cluster.OverlayRevision == 10 })},
 	{name: "an overlay as long as may be", on: withVersions, do: PatchCluster{Overlay: ptr(strings.Repeat("x", MaxOverlay))}, check: func(s *State) bool { return len(s.Cluster.Overlay) == MaxOverlay }},
 	{name: "an overlay that is longer", on: withVersions, do: PatchCluster{Overlay: ptr(strings.Repeat("x", MaxOverlay+1))}, want: ErrConfig},
-	{name: "take over", on: withVersions, do: PatchCluster{TakeOver: ptr(true)}, check: func(s *State) bool { return s.Cluster.TakeOver && s.Cluster.Overlaid == 0 }},
+	{name: "take over", on: withVersions, do: PatchCluster{TakeOver: ptr(true)}, check: func(s *State) bool { return s.Cluster.TakeOver && s.Cluster.OverlayRevision == 0 }},
 	{name: "the whole configuration leaves the overlay", on: then(withVersions, with(PatchCluster{Overlay: ptr("a = 1"), TakeOver: ptr(true)})), do: SetCluster{Cluster{Name: "demo", Producers: []string{"carol"}, Slots: 5}}, check: all(taken("a = 1", false), func(s *State) bool {
-		return s.Cluster.TakeOver && s.Cluster.Overlaid == 10 && s.Cluster.Slots == 5
+		return s.Cluster.TakeOver && s.Cluster.OverlayRevision == 10 && s.Cluster.Slots == 5
 	})},
 	{name: "the whole configuration with an overlay", on: withVersions, do: SetCluster{Cluster{Name: "demo", Producers: []string{"carol"}, Slots: 5, Overlay: "a = 1"}}, want: ErrConfig},
 	{name: "the whole configuration with a take-over", on: withVersions, do: SetCluster{Cluster{Name: "demo", Producers: []string{"carol"}, Slots: 5, TakeOver: true}}, want: ErrConfig},
@@ -223,7 +225,7 @@ func TestNoRollingOperationBlocksTheNext(t *testing.T) {
 					return must(t, s, PutMember{member("a", 3)}, PutMember{member("b", 3)}, PutMember{member("c", 3)})
 				},
 				"homes": func(s *State) *State {
-					return must(t, s, putHome("b", Runs{Tag: "v9", Config: "c9"}), putHome("c", Runs{}))
+					return must(t, s, putHome("b", NodeReport{Tag: "v9", Config: "c9"}), putHome("c", NodeReport{}))
 				},
 				"gone": func(s *State) *State {
 					for _, id := range []string{"b", "c"} {
@@ -273,17 +275,17 @@ func settled(t failer, at string, s *State, o Operation) {
 		}
 		h, before, done := s.Homes[id], o.Roll.Before[id], slices.Contains(o.Roll.Done, id)
 		done = done && o.Roll.Crashed[id] == "" && (o.Kind != KindRollout || len(o.Roll.Crashed) == 0)
-		is, was, want := h.Config, firstNonEmpty(before.Config, before.Runs.Config), o.Roll.Configs[id]
+		is, was, want := h.Config, firstNonEmpty(before.Config, before.Reported.Config), o.Roll.Configs[id]
 		if u := o.Roll.Upgrade; u != nil {
-			is, was, want = h.Tag, firstNonEmpty(before.Tag, before.Runs.Tag), u.Tag
+			is, was, want = h.Tag, firstNonEmpty(before.Tag, before.Reported.Tag), u.Tag
 			done = done || u.HardFork && len(o.Roll.Done) > 0 && !slices.Contains(o.Roll.Undone, id)
 		}
 		switch {
 		case !slices.Contains(begun, id):
 		case done && is != want, !done && is != was, is == "" && was != "":
 			t.Errorf("%s: %s is to run %q, ran %q, through %v, outcome %s", at, id, is, was, done, o.Outcome)
-		case o.Kind == KindRollout && (done || !o.Roll.OnEvidence) && done == (h.Refused == want):
-			t.Errorf("%s: %s, through %v, refuses %q", at, id, done, h.Refused)
+		case o.Kind == KindRollout && (done || !o.Roll.RefuseOnlyIfAtFault) && done == (h.RefusedConfig == want):
+			t.Errorf("%s: %s, through %v, refuses %q", at, id, done, h.RefusedConfig)
 		}
 	}
 	for id := range s.Homes {
@@ -315,8 +317,8 @@ func TestWaits(t *testing.T) {
 func TestRollbackTargetIsRecordedWhenAMemberStarts(t *testing.T) {
 	s := must(t, withVersions(t), upgrade(), queued(upgrade(func(u *Upgrade) { u.Tag = "v3.0.0" })))
 	first := s.Operations[len(s.Operations)-2].ID
-	turnFirst := func(n int, step string, members ...string) TurnOperation {
-		return TurnOperation{ID: first, Number: n, Step: step, Members: members, Deadline: 70_000}
+	turnFirst := func(n int, step string, members ...string) StartNextStep {
+		return StartNextStep{ID: first, Number: n, Step: step, Members: members, Deadline: 70_000}
 	}
 	s = must(t, s, turnFirst(1, StepStage, "a", "b", "c"))
 	for _, id := range []string{"a", "b", "c"} {
@@ -324,7 +326,7 @@ func TestRollbackTargetIsRecordedWhenAMemberStarts(t *testing.T) {
 	}
 	s = must(t, s, turnFirst(2, StepSwitch, "b"), report(3, "b", over2), FinishOperation{ID: first, Number: 3, Step: StepSwitch, Outcome: Failed})
 	s = play(t, s, "validate", "stage a b c", "ok a", "ok b", "ok c")
-	s = must(t, s, putHome("c", Runs{Tag: "v1.5.0"}))
+	s = must(t, s, putHome("c", NodeReport{Tag: "v1.5.0"}))
 	s = play(t, s, "switch b", "ok b", "switch c", "bad c x", "failed")
 	if got := wanted(s); got != "b=v3.0.0 c=v1.5.0" {
 		t.Fatalf("got wanted versions %q, want b=v3.0.0 c=v1.5.0", got)
@@ -336,7 +338,7 @@ func TestRollbackTargetIsRecordedWhenAMemberStarts(t *testing.T) {
 
 // TestFaults: the same fault of several members is listed once, after their names.
 func TestFaults(t *testing.T) {
-	s := Step{Name: StepStage, Parts: []Part{{Member: "a", Fault: "404"}, {Member: "b"}, {Member: "c", Fault: "no room"}, {Member: "d", Fault: "404"}}}
+	s := Step{Name: StepStage, Assignments: []Assignment{{Member: "a", Fault: "404"}, {Member: "b"}, {Member: "c", Fault: "no room"}, {Member: "d", Fault: "404"}}}
 	if got, want := s.Faults(), "a, d: 404; c: no room"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

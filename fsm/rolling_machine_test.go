@@ -58,7 +58,7 @@ func TestRollingMachine(t *testing.T) {
 					if _, ok := m.live.Members[id]; !ok {
 						m.rig[id]++
 						m.apply(t, Entry{At: int64(m.live.Index) * 1000, By: "a", Command: PutMember{member(id, m.rig[id]%100)}})
-						m.apply(t, Entry{At: int64(m.live.Index) * 1000, By: "a", Command: PutHome{id, Runs{Tag: "v1.0.0", Config: "v1.0.0"}}})
+						m.apply(t, Entry{At: int64(m.live.Index) * 1000, By: "a", Command: PutHome{id, NodeReport{Tag: "v1.0.0", Config: "v1.0.0"}}})
 					}
 				}
 			}
@@ -144,7 +144,7 @@ func (m *machine) drawTurn(t *rapid.T) Command {
 	}
 	var all, taken []Command
 	for _, step := range next {
-		c := TurnOperation{ID: o.ID, Number: o.Number(), Step: step, Deadline: m.soon(t), Members: m.drawMembers(t, o, step)}
+		c := StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: step, Deadline: m.soon(t), Members: m.drawMembers(t, o, step)}
 		if step == StepUndo || step == StepHandOver && rapid.IntRange(0, 4).Draw(t, "back") == 4 {
 			c.Fault = "x"
 		}
@@ -156,7 +156,7 @@ func (m *machine) drawTurn(t *rapid.T) Command {
 		}
 	}
 	if len(taken) == 0 || rapid.IntRange(0, 9).Draw(t, "strange turn") == 9 {
-		c := rapid.SampledFrom(all).Draw(t, "turn").(TurnOperation)
+		c := rapid.SampledFrom(all).Draw(t, "turn").(StartNextStep)
 		c.Number = mostly(t, c.Number, []int{0, 1, c.Number + 1}, "number")
 		c.Fault = mostly(t, c.Fault, []string{"", "x"}, "fault")
 		c.Members = mostly(t, c.Members, [][]string{nil, {"a"}, {"b"}, {"c"}, {"w"}, {"b", "c"}}, "strange members")
@@ -173,7 +173,7 @@ func (m *machine) drawMembers(t *rapid.T, o Operation, step string) []string {
 		}
 		return []string{firstNonEmpty(o.Current().Assignee, rapid.SampledFrom([]string{"b", "c", "a"}).Draw(t, "worker"))}
 	}
-	left := m.live.Left(o)
+	left := m.live.RemainingMembers(o)
 	switch step {
 	case StepStage, StepArm, StepFork, StepTrigger:
 		return left
@@ -188,18 +188,18 @@ func (m *machine) drawMembers(t *rapid.T, o Operation, step string) []string {
 func (m *machine) drawReport(t *rapid.T) Command {
 	o := m.drawRolling(t)
 	for _, other := range m.live.RunningOperations() {
-		if len(other.Current().Parts) > 0 && !other.Current().Over() && o.Current().Over() {
+		if len(other.Current().Assignments) > 0 && !other.Current().Finished() && o.Current().Finished() {
 			o = other
 		}
 	}
 	who := rapid.SampledFrom(people).Draw(t, "who")
-	for _, p := range o.Current().Parts {
+	for _, p := range o.Current().Assignments {
 		if p.Ended == 0 {
 			who = mostly(t, p.Member, people, "who else")
 		}
 	}
 	c := ReportOperation{
-		ID: o.ID, Number: mostly(t, o.Number(), []int{0, 1, o.Number() + 1}, "number"), Member: who, Incarnation: mostly(t, m.live.Members[who].Incarnation, m.incarnations(), "whose"),
+		ID: o.ID, Number: mostly(t, o.StepNumber(), []int{0, 1, o.StepNumber() + 1}, "number"), Member: who, Incarnation: mostly(t, m.live.Members[who].Incarnation, m.incarnations(), "whose"),
 		Percent: rapid.IntRange(-1, 101).Draw(t, "percent"), Text: rapid.StringN(0, 80, -1).Draw(t, "text"), Ended: rapid.IntRange(0, 3).Draw(t, "ended") != 3,
 	}
 	c.Percent = mostly(t, 50, []int{c.Percent}, "percent?")
@@ -215,7 +215,7 @@ func (m *machine) drawReport(t *rapid.T) Command {
 
 func (m *machine) drawEnd(t *rapid.T) Command {
 	o := m.drawRolling(t)
-	number := mostly(t, o.Number(), []int{0, 1, o.Number() + 1}, "number")
+	number := mostly(t, o.StepNumber(), []int{0, 1, o.StepNumber() + 1}, "number")
 	if rapid.IntRange(0, 3).Draw(t, "expire") == 3 {
 		return ExpireOperation{ID: o.ID, Step: o.Current().Name, Number: number}
 	}
@@ -230,7 +230,7 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 			disruptive = append(disruptive, o)
 		}
 		if h := o.Handoff; h != nil {
-			if w, ok := after.Working(h.To); ok {
+			if w, ok := after.OperationStopping(h.To); ok {
 				t.Fatalf("handoff %d goes to %s, whose node %s %d has stopped", o.ID, h.To, w.Kind, w.ID)
 			}
 		}
@@ -256,22 +256,22 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 		if now, _ := after.Operation(o.ID); o.Rolling() && now.Outcome != Running {
 			ends = true
 			m.left(t, before, after, now)
-			if now.Outcome == Done && len(after.Left(now)) > 0 && (o.Current().Name != StepValidate || !before.Needless(o)) {
-				t.Fatalf("%s %d is done, and %v are left", o.Kind, o.ID, after.Left(now))
+			if now.Outcome == Done && len(after.RemainingMembers(now)) > 0 && (o.Current().Name != StepValidate || !before.IsNoOpUpgrade(o)) {
+				t.Fatalf("%s %d is done, and %v are left", o.Kind, o.ID, after.RemainingMembers(now))
 			}
 		}
 	}
 	c, was := after.Cluster, before.Cluster
-	if c.Proven != nil && *c.Proven == c.Overlay {
+	if c.PreviousOverlay != nil && *c.PreviousOverlay == c.Overlay {
 		t.Fatal("the overlay waits for a proof that it has")
 	}
-	if _, patch := e.Command.(PatchCluster); c.Overlay != was.Overlay && !patch && (!ends || was.Proven == nil || c.Overlay != *was.Proven || c.Proven != nil || c.Overlaid != e.Index) {
+	if _, patch := e.Command.(PatchCluster); c.Overlay != was.Overlay && !patch && (!ends || was.PreviousOverlay == nil || c.Overlay != *was.PreviousOverlay || c.PreviousOverlay != nil || c.OverlayRevision != e.Index) {
 		t.Fatalf("%s changed the overlay from %+v to %+v", e.Command.Kind(), was, c)
 	}
-	turn, turns := e.Command.(TurnOperation)
+	turn, turns := e.Command.(StartNextStep)
 	_, removes := e.Command.(RemoveMember)
 	report, _ := e.Command.(PutHome)
-	byHand := report.Runs.Replaces != "" && report.Runs.Replaces == before.Homes[report.Member].Tag
+	byHand := report.Reported.Replaces != "" && report.Reported.Replaces == before.Homes[report.Member].Tag
 	if wanted(before) != wanted(after) && !ends && !turns && !removes && !byHand {
 		t.Fatalf("%s changed what members are to run: %s, was %s", e.Command.Kind(), wanted(after), wanted(before))
 	}
@@ -290,7 +290,7 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 // expiry returns the step number for an expiry.
 func (o Operation) expiry() int {
 	if o.isRollOrTask() {
-		return o.Number()
+		return o.StepNumber()
 	}
 	return 0
 }

@@ -13,7 +13,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	r.Undone = nil
 	r.Fault = ""
 	r.Cancel = false
-	r.Overlaid = 0
+	r.OverlayRevision = 0
 	r.Crashed = nil
 	r.Discarded = 0
 	r.Verdict = nil
@@ -54,8 +54,8 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 		if len(r.Configs) != len(r.Members) {
 			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
-		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
-			r.Overlaid = s.Cluster.Overlaid // left at 0 for an earlier overlay, which proves nothing about this one
+		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Reported.OverlayRevision != s.Cluster.OverlayRevision }) {
+			r.OverlayRevision = s.Cluster.OverlayRevision // left at 0 for an earlier overlay, which proves nothing about this one
 		}
 	}
 	if u := r.Upgrade; u != nil {

@@ -14,7 +14,7 @@ const rollID = 10
 func withVersions(t testing.TB) *State {
 	s := leased(t)
 	for _, id := range []string{"a", "b", "c"} {
-		s = must(t, s, PutHome{id, Runs{Tag: "v1.0.0", Config: "c1"}})
+		s = must(t, s, PutHome{id, NodeReport{Tag: "v1.0.0", Config: "c1"}})
 	}
 	return s
 }
@@ -85,24 +85,24 @@ func parseScriptLine(t testing.TB, s *State, line string) Entry {
 	}
 	switch f[0] {
 	case "ok", "bad":
-		c := ReportOperation{ID: o.ID, Number: o.Number(), Member: f[1], Incarnation: s.Members[f[1]].Incarnation, Percent: 100, Ended: true, Fault: strings.Join(f[2:], " ")}
+		c := ReportOperation{ID: o.ID, Number: o.StepNumber(), Member: f[1], Incarnation: s.Members[f[1]].Incarnation, Percent: 100, Ended: true, Fault: strings.Join(f[2:], " ")}
 		if now.Name == StepStore && c.Fault == "" {
 			c.Stored = ptr(stored())
 		}
 		e.Command = c
 	case "done", "failed", "canceled":
-		e.Command = FinishOperation{ID: o.ID, Step: now.Name, Number: o.Number(), Outcome: Outcome(f[0]), Reason: strings.Join(f[1:], " ")}
+		e.Command = FinishOperation{ID: o.ID, Step: now.Name, Number: o.StepNumber(), Outcome: Outcome(f[0]), Reason: strings.Join(f[1:], " ")}
 	case "verdict":
-		e.Command = FailTrial{ID: o.ID, Verdict: Verdict{Member: f[1], Reason: "it hangs"}}
+		e.Command = FailTrial{ID: o.ID, Verdict: TrialFailure{Member: f[1], Reason: "it hangs"}}
 	case "crash":
 		e.Command = NoteCrash{ID: o.ID, Member: f[1], Exit: "sigsegv"}
 	case "cancel":
 		e.Command = CancelOperation{ID: o.ID, Reason: "by an operator"}
 	case "expire":
-		e.At, e.Command = o.Deadline+1, ExpireOperation{ID: o.ID, Step: now.Name, Number: o.Number()}
+		e.At, e.Command = o.Deadline+1, ExpireOperation{ID: o.ID, Step: now.Name, Number: o.StepNumber()}
 	default:
 		members, fault, _ := strings.Cut(strings.Join(f[1:], " "), "!")
-		e.Command = TurnOperation{ID: o.ID, Number: o.Number(), Step: stepWords[f[0]], Members: strings.Fields(members), Fault: strings.TrimSpace(fault), Deadline: e.At + 60_000}
+		e.Command = StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: stepWords[f[0]], Members: strings.Fields(members), Fault: strings.TrimSpace(fault), Deadline: e.At + 60_000}
 		if stepWords[f[0]] == "" {
 			t.Fatalf("no word of the script: %q", line)
 		}
@@ -179,7 +179,7 @@ func overlaid(script ...string) func(testing.TB) *State {
 func overlayRead(s *State) *State {
 	next := *s
 	for id, h := range s.Homes {
-		h.Runs.Overlaid = s.Cluster.Overlaid
+		h.Reported.OverlayRevision = s.Cluster.OverlayRevision
 		next.Homes = withKey(next.Homes, id, h)
 	}
 	return &next
@@ -205,11 +205,11 @@ func with(commands ...Command) func(testing.TB, *State) *State {
 	}
 }
 
-func turn(number int, step string, members ...string) TurnOperation {
-	return TurnOperation{ID: rollID, Number: number, Step: step, Members: members, Deadline: 70_000}
+func turn(number int, step string, members ...string) StartNextStep {
+	return StartNextStep{ID: rollID, Number: number, Step: step, Members: members, Deadline: 70_000}
 }
 
-func fault(c TurnOperation, why string) TurnOperation {
+func fault(c StartNextStep, why string) StartNextStep {
 	c.Fault = why
 	return c
 }
@@ -251,8 +251,8 @@ func wanted(s *State) string {
 		if h.Config != "" {
 			text += ":" + h.Config
 		}
-		if h.Refused != "" {
-			text += "!" + h.Refused
+		if h.RefusedConfig != "" {
+			text += "!" + h.RefusedConfig
 		}
 		if text != id {
 			list = append(list, text)
@@ -287,7 +287,7 @@ func crowded(t testing.TB) *State {
 var startRules = append(tagRules(), []rule{
 	{name: "all who have a node", on: withVersions, do: restart(), check: expectRolling(StepValidate, Running, "", until(70_000), func(s *State, o Operation) bool {
 		last := s.History[len(s.History)-1]
-		return o.members() == "a b c" && o.ID == rollID && len(o.Roll.Before) == 3 && o.Roll.Before["b"].Runs.Tag == "v1.0.0" && last.Kind == "operation.started" && last.Text == "restart 10 of a, b, c"
+		return o.members() == "a b c" && o.ID == rollID && len(o.Roll.Before) == 3 && o.Roll.Before["b"].Reported.Tag == "v1.0.0" && last.Kind == "operation.started" && last.Text == "restart 10 of a, b, c"
 	})},
 	{name: "some", on: withVersions, do: restart("c", "a"), check: expectRolling(StepValidate, Running, "", func(_ *State, o Operation) bool { return o.members() == "c a" })},
 	{name: "a stranger", on: withVersions, do: restart("a", "x"), want: ErrMember},
@@ -304,9 +304,9 @@ var startRules = append(tagRules(), []rule{
 	{name: "a deadline in a year", on: withVersions, do: StartOperation{Name: KindRestart, Roll: &Roll{Limit: 1}, Deadline: 1 << 35}, want: ErrDeadline},
 	{name: "a deadline from before all time", on: withVersions, do: StartOperation{Name: KindRestart, Roll: &Roll{Limit: 1}, Deadline: -1 << 63}, want: ErrDeadline},
 	{name: "what is the state's own is not taken from the request", on: withVersions, do: StartOperation{Name: KindRestart, Deadline: 70_000, Roll: &Roll{
-		Limit: 1, Done: []string{"a"}, Undone: []string{"b"}, Fault: "x", Cancel: true, Overlaid: 9, Before: map[string]Home{"z": {}},
+		Limit: 1, Done: []string{"a"}, Undone: []string{"b"}, Fault: "x", Cancel: true, OverlayRevision: 9, Before: map[string]Home{"z": {}},
 	}}, check: expectRolling(StepValidate, Running, "", through(), undone(), func(_ *State, o Operation) bool {
-		return o.Roll.Fault == "" && !o.Roll.Cancel && o.Roll.Overlaid == 0 && len(o.Roll.Before) == 3
+		return o.Roll.Fault == "" && !o.Roll.Cancel && o.Roll.OverlayRevision == 0 && len(o.Roll.Before) == 3
 	})},
 	{name: "a kind that nobody knows", on: withVersions, do: StartOperation{Name: "dance", Roll: &Roll{Limit: 1}, Deadline: 70_000}, want: ErrOperation},
 	{name: "nothing said", on: withVersions, do: StartOperation{Name: KindRestart, Deadline: 70_000}, want: ErrOperation},
@@ -412,15 +412,15 @@ func tagRules() (list []rule) {
 var turnRules = []rule{
 	{name: "to the first member", on: on(restart()), do: turn(1, StepRestart, "b"), check: expectRolling(StepRestart, Running, "", until(70_000), func(s *State, o Operation) bool {
 		last := s.History[len(s.History)-1]
-		p, ok := o.Current().Part("b")
-		w, working := s.Working("b")
-		return ok && p == Part{Member: "b", Incarnation: inc("b", 0)} && o.Current().Assignee == "b" && o.Number() == 2 && working && w.ID == rollID &&
+		p, ok := o.Current().AssignmentOf("b")
+		w, working := s.OperationStopping("b")
+		return ok && p == Assignment{Member: "b", Incarnation: inc("b", 0)} && o.Current().Assignee == "b" && o.StepNumber() == 2 && working && w.ID == rollID &&
 			last.Kind == "operation.step" && last.Subject == "b" && last.Text == "restart 10: restart"
 	})},
 	{name: "twice", on: on(restart(), "restart b"), do: turn(1, StepRestart, "c"), want: ErrStep},
 	{name: "without saying which step it ends", on: on(restart()), do: turn(0, StepRestart, "b"), want: ErrStep},
 	{name: "what nobody knows", on: withVersions, do: turn(1, StepRestart, "b"), want: ErrOperation},
-	{name: "a handoff", on: atStep(StepValidate), do: TurnOperation{ID: handoffID, Number: 1, Step: StepRestart, Members: []string{"b"}}, want: ErrStep},
+	{name: "a handoff", on: atStep(StepValidate), do: StartNextStep{ID: handoffID, Number: 1, Step: StepRestart, Members: []string{"b"}}, want: ErrStep},
 	{name: "what has ended", on: on(restart(), "cancel"), do: turn(1, StepRestart, "b"), want: ErrEnded},
 	{name: "to nowhere", on: on(restart()), do: turn(1, "", "b"), want: ErrStep},
 	{name: "to a step of another kind", on: on(restart()), do: turn(1, StepSwitch, "b"), want: ErrStep},
@@ -431,8 +431,8 @@ var turnRules = []rule{
 	{name: "on, after a fault", on: on(restart(), "restart b", "bad b exits at once"), do: turn(2, StepRestart, "c"), want: ErrStep},
 	{name: "to a handover, after a fault", on: on(restart(), "restart b", "bad b exits at once"), do: turn(2, StepHandOver), want: ErrStep},
 	{name: "on with a fault, where nothing goes back", on: on(restart(), "restart b", "bad b exits at once"), do: fault(turn(2, StepHandOver), "b exits"), want: ErrStep},
-	{name: "on, when nobody reported in time", on: on(restart(), "restart b"), at: 71_001, do: change(turn(2, StepRestart, "c"), func(c *TurnOperation) { c.Deadline = 90_000 }), want: ErrStep},
-	{name: "with a deadline in a year", on: on(restart()), do: change(turn(1, StepRestart, "b"), func(c *TurnOperation) { c.Deadline = 1 << 35 }), want: ErrDeadline},
+	{name: "on, when nobody reported in time", on: on(restart(), "restart b"), at: 71_001, do: change(turn(2, StepRestart, "c"), func(c *StartNextStep) { c.Deadline = 90_000 }), want: ErrStep},
+	{name: "with a deadline in a year", on: on(restart()), do: change(turn(1, StepRestart, "b"), func(c *StartNextStep) { c.Deadline = 1 << 35 }), want: ErrDeadline},
 	{name: "a member that is none of its", on: on(restart("b")), do: turn(1, StepRestart, "c"), want: ErrMember},
 	{name: "a stranger", on: on(restart()), do: turn(1, StepRestart, "x"), want: ErrMember},
 	{name: "two at a time", on: on(restart()), do: turn(1, StepRestart, "b", "c"), want: ErrStep},
@@ -440,7 +440,7 @@ var turnRules = []rule{
 	{name: "a member for the leader's step", on: on(restart()), do: turn(1, StepHandOver, "b"), want: ErrStep},
 	{name: "the holder", on: on(restart()), do: turn(1, StepRestart, "a"), want: ErrHolds},
 	{name: "the holder, after its release", on: then(on(restart()), with(Release{Epoch: 1, Incarnation: inc("a", 0), Signed: 103})), do: turn(1, StepRestart, "a"), check: expectRolling(StepRestart, Running, "")},
-	{name: "the holder of a lease that has run out", on: on(restart()), at: 1 << 41, do: change(turn(1, StepRestart, "a"), func(c *TurnOperation) { c.Deadline = 1 << 41 }), want: ErrHolds}, // no clock decides this
+	{name: "the holder of a lease that has run out", on: on(restart()), at: 1 << 41, do: change(turn(1, StepRestart, "a"), func(c *StartNextStep) { c.Deadline = 1 << 41 }), want: ErrHolds}, // no clock decides this
 	{name: "the holder, after a handover", on: on(restart(), "restart b", "ok b", "restart c", "ok c", "hand", "handoff c"), do: turn(4, StepRestart, "a"), check: expectRolling(StepRestart, Running, "", through("b", "c"))},
 	{name: "the next holder, after a handover", on: on(restart(), "hand", "handoff c"), do: turn(2, StepRestart, "c"), want: ErrHolds},
 	{name: "somebody while production moves", on: then(on(restart(), "hand"), with(child(rollID, "c", 70_000))), do: turn(2, StepRestart, "b"), want: ErrBusy},
@@ -453,19 +453,19 @@ var turnRules = []rule{
 	{name: "the last one takes over", on: on(change(restart("b"), func(c *StartOperation) { c.Roll.TakeOver = true }), "restart b", "ok b"), do: turn(2, StepTakeOver), check: expectRolling(StepTakeOver, Running, "")},
 	{name: "somebody takes over before all are through", on: on(change(restart("b", "c"), func(c *StartOperation) { c.Roll.TakeOver = true }), "restart b", "ok b"), do: turn(2, StepTakeOver), want: ErrStep},
 
-	{name: "out of the queue", on: then(on(restart("b")), with(queued(restart("c")), CancelOperation{ID: rollID})), do: TurnOperation{ID: rollID + 1, Number: 1, Step: StepValidate, Deadline: 70_000}, check: expectRolling(StepValidate, Running, "")},
-	{name: "out of the queue, too early", on: then(on(restart("b")), with(queued(restart("c")))), do: TurnOperation{ID: rollID + 1, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
-	{name: "out of the queue, before another", on: then(on(restart("b")), with(queued(restart("c")), queued(rollout()), CancelOperation{ID: rollID})), do: TurnOperation{ID: rollID + 2, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
-	{name: "out of the queue, behind an upgrade that waits for its like", on: then(on(upgrade(), "stage a b c"), with(queued(upgrade()), restart("b"), queued(restart("c")), CancelOperation{ID: 13})), do: TurnOperation{ID: 14, Number: 1, Step: StepValidate, Deadline: 70_000}, check: expectRolling(StepValidate, Running, "")},
-	{name: "out of the queue, while an upgrade stops nodes", on: then(on(upgrade(), staged...), with(restart("b"), queued(restart("c")), CancelOperation{ID: 15}, turn(2, StepSwitch, "b"))), do: TurnOperation{ID: 16, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
+	{name: "out of the queue", on: then(on(restart("b")), with(queued(restart("c")), CancelOperation{ID: rollID})), do: StartNextStep{ID: rollID + 1, Number: 1, Step: StepValidate, Deadline: 70_000}, check: expectRolling(StepValidate, Running, "")},
+	{name: "out of the queue, too early", on: then(on(restart("b")), with(queued(restart("c")))), do: StartNextStep{ID: rollID + 1, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
+	{name: "out of the queue, before another", on: then(on(restart("b")), with(queued(restart("c")), queued(rollout()), CancelOperation{ID: rollID})), do: StartNextStep{ID: rollID + 2, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
+	{name: "out of the queue, behind an upgrade that waits for its like", on: then(on(upgrade(), "stage a b c"), with(queued(upgrade()), restart("b"), queued(restart("c")), CancelOperation{ID: 13})), do: StartNextStep{ID: 14, Number: 1, Step: StepValidate, Deadline: 70_000}, check: expectRolling(StepValidate, Running, "")},
+	{name: "out of the queue, while an upgrade stops nodes", on: then(on(upgrade(), staged...), with(restart("b"), queued(restart("c")), CancelOperation{ID: 15}, turn(2, StepSwitch, "b"))), do: StartNextStep{ID: 16, Number: 1, Step: StepValidate, Deadline: 70_000}, want: ErrBusy},
 
 	{name: "stage", on: on(upgrade()), do: turn(1, StepStage, "a", "b", "c"), check: expectRolling(StepStage, Running, "", func(s *State, o Operation) bool {
-		_, working := s.Working("b")
-		return len(o.Current().Parts) == 3 && o.Current().Assignee == "" && !o.Disruptive() && !working
+		_, working := s.OperationStopping("b")
+		return len(o.Current().Assignments) == 3 && o.Current().Assignee == "" && !o.Disruptive() && !working
 	})},
 	{name: "stage some", on: on(upgrade()), do: turn(1, StepStage, "a", "b"), want: ErrStep},
 	{name: "stage one twice", on: on(upgrade()), do: turn(1, StepStage, "a", "b", "b"), want: ErrMember},
-	{name: "stage for longer than others would wait", on: on(upgrade()), do: change(turn(1, StepStage, "a", "b", "c"), func(c *TurnOperation) { c.Deadline = MaxStep + 1<<20 }), want: ErrDeadline},
+	{name: "stage for longer than others would wait", on: on(upgrade()), do: change(turn(1, StepStage, "a", "b", "c"), func(c *StartNextStep) { c.Deadline = MaxStep + 1<<20 }), want: ErrDeadline},
 	{name: "switch what is not staged", on: on(upgrade()), do: turn(1, StepSwitch, "b"), want: ErrStep},
 	{name: "switch while some stage", on: on(upgrade(), "stage a b c", "ok a", "ok b"), do: turn(2, StepSwitch, "b"), want: ErrStep},
 	{name: "switch where one did not stage", on: on(upgrade(), "stage a b c", "ok a", "bad b no such file", "ok c"), do: turn(2, StepSwitch, "c"), want: ErrStep},
@@ -477,17 +477,17 @@ var turnRules = []rule{
 	{name: "switch while somebody hands over", on: then(upgrading(), with(start("b", "safe"))), do: turn(2, StepSwitch, "c"), want: ErrBusy},
 	{name: "switch where nobody knows the way back", on: func(t testing.TB) *State {
 		return play(t, must(t, leased(t), upgrade(), alarmOf("x", "", ""), alarmOf("x", "", ""), alarmOf("x", "", "")), staged...)
-	}, do: TurnOperation{ID: 7, Number: 2, Step: StepSwitch, Members: []string{"b"}, Deadline: 70_000}, check: func(s *State) bool { return s.Homes["b"].Tag == "v2.0.0" }},
+	}, do: StartNextStep{ID: 7, Number: 2, Step: StepSwitch, Members: []string{"b"}, Deadline: 70_000}, check: func(s *State) bool { return s.Homes["b"].Tag == "v2.0.0" }},
 	{name: "roll back where nobody knows the way", on: func(t testing.TB) *State {
 		return play(t, must(t, leased(t), upgrade(), alarmOf("x", "", ""), alarmOf("x", "", ""), alarmOf("x", "", "")), append(slices.Clone(staged), "switch b", "bad b x")...)
-	}, do: TurnOperation{ID: 7, Number: 3, Step: StepUndo, Members: []string{"b"}, Fault: "x", Deadline: 70_000}, want: ErrStep},
+	}, do: StartNextStep{ID: 7, Number: 3, Step: StepUndo, Members: []string{"b"}, Fault: "x", Deadline: 70_000}, want: ErrStep},
 	{name: "arm what is no hard fork", on: upgrading(), do: turn(2, StepArm, "a", "b", "c"), want: ErrStep},
 	{name: "wait for nothing", on: upgrading(), do: turn(2, StepTrigger, "a", "b", "c"), want: ErrStep},
 	{name: "a snapshot that nobody wants", on: upgrading(), do: turn(2, StepSnapshot, "b"), want: ErrStep},
 	{name: "roll back who failed", on: upgrading("switch b", "bad b exits at once"), do: fault(turn(3, StepUndo, "b"), "b: exits at once"), check: expectRolling(StepUndo, Running, "b=v1.0.0", func(s *State, o Operation) bool {
 		return o.Roll.Fault == "b: exits at once" && s.History[len(s.History)-1].Text == "upgrade 10: roll back: b: exits at once"
 	})},
-	{name: "roll back who did not come back in time", on: upgrading("switch b"), at: 90_000, do: change(fault(turn(3, StepUndo, "b"), "b is silent"), func(c *TurnOperation) { c.Deadline = 100_000 }), check: expectRolling(StepUndo, Running, "b=v1.0.0")},
+	{name: "roll back who did not come back in time", on: upgrading("switch b"), at: 90_000, do: change(fault(turn(3, StepUndo, "b"), "b is silent"), func(c *StartNextStep) { c.Deadline = 100_000 }), check: expectRolling(StepUndo, Running, "b=v1.0.0")},
 	{name: "roll back for no reason", on: upgrading("switch b", "ok b"), do: turn(3, StepUndo, "b"), want: ErrStep},
 	{name: "roll back who was not begun", on: upgrading("switch b", "bad b exits"), do: fault(turn(3, StepUndo, "c"), "b exits"), want: ErrStep},
 	{name: "roll back who is through and does not stay well", on: upgrading("switch b", "ok b"), do: fault(turn(3, StepUndo, "b"), "b fell behind"), check: expectRolling(StepUndo, Running, "b=v1.0.0", through())},
@@ -503,12 +503,12 @@ var turnRules = []rule{
 
 	{name: "at a block: no step before it", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), staged...), do: turn(2, StepSwitch, "b"), want: ErrStep},
 	{name: "at a block: no snapshot before it", on: on(upgrade(func(u *Upgrade) { u.AtBlock, u.Snapshot = 7, true }), staged...), do: turn(2, StepSnapshot, "b"), want: ErrStep},
-	{name: "at a block: wait", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), staged...), do: change(turn(2, StepTrigger, "a", "b", "c"), func(c *TurnOperation) { c.Deadline = MaxWait }), check: expectRolling(StepTrigger, Running, "", until(MaxWait))},
-	{name: "at a block: wait for a year", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), staged...), do: change(turn(2, StepTrigger, "a"), func(c *TurnOperation) { c.Deadline = 13 * MaxWait }), want: ErrDeadline},
+	{name: "at a block: wait", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), staged...), do: change(turn(2, StepTrigger, "a", "b", "c"), func(c *StartNextStep) { c.Deadline = MaxWait }), check: expectRolling(StepTrigger, Running, "", until(MaxWait))},
+	{name: "at a block: wait for a year", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), staged...), do: change(turn(2, StepTrigger, "a"), func(c *StartNextStep) { c.Deadline = 13 * MaxWait }), want: ErrDeadline},
 	{name: "at a block: before it is there", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b c")...), do: turn(3, StepSwitch, "b"), want: ErrStep},
 	{name: "at a block: one sees it", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b c", "bad a no such table", "ok c")...), do: turn(3, StepSwitch, "b"), check: expectRolling(StepSwitch, Running, "b=v2.0.0")},
 	{name: "at a block: nobody can see it", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b", "bad a x", "bad b x")...), do: turn(3, StepSwitch, "b"), want: ErrStep},
-	{name: "at a block: it did not come in time", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b")...), at: 200_000, do: change(turn(3, StepSwitch, "b"), func(c *TurnOperation) { c.Deadline = 300_000 }), want: ErrStep},
+	{name: "at a block: it did not come in time", on: on(upgrade(func(u *Upgrade) { u.AtBlock = 7 }), append(slices.Clone(staged), "trigger a b")...), at: 200_000, do: change(turn(3, StepSwitch, "b"), func(c *StartNextStep) { c.Deadline = 300_000 }), want: ErrStep},
 	{name: "with a snapshot: not left out", on: on(upgrade(func(u *Upgrade) { u.Snapshot = true }), staged...), do: turn(2, StepSwitch, "b"), want: ErrStep},
 	{name: "with a snapshot: not left out after a wait", on: on(upgrade(func(u *Upgrade) { u.Snapshot, u.AtBlock = true, 7 }), append(slices.Clone(staged), "trigger a", "ok a")...), do: turn(3, StepHandOver), want: ErrStep},
 	{name: "with a snapshot: never the holder's", on: on(upgrade(func(u *Upgrade) { u.Snapshot = true }), staged...), do: turn(2, StepSnapshot, "a"), want: ErrHolds},
@@ -535,12 +535,12 @@ var turnRules = []rule{
 	{name: "hard fork: back, where one came through", on: on(upgrade(hardFork), forked("ok a", "bad b x", "bad c x")...), do: fault(turn(4, StepUndo, "b"), "x"), want: ErrStep},
 	{name: "hard fork: back, one after another", on: on(upgrade(hardFork), forked("bad a x", "bad b x", "bad c x")...), do: fault(turn(4, StepUndo, "b"), "x"), check: expectRolling(StepUndo, Running, "a=v2.0.0 b=v1.0.0 c=v2.0.0")},
 
-	{name: "roll out", on: overlaid(), do: TurnOperation{ID: 11, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, check: expectRolling(StepRestart, Running, "b:c2")},
-	{name: "roll out on the holder", on: overlaid(), do: TurnOperation{ID: 11, Number: 1, Step: StepRestart, Members: []string{"a"}, Deadline: 70_000}, want: ErrHolds},
-	{name: "roll out: take back", on: overlaid("restart b", "bad b exits"), do: TurnOperation{ID: 11, Number: 2, Step: StepUndo, Members: []string{"b"}, Fault: "b exits", Deadline: 70_000}, check: expectRolling(StepUndo, Running, "b:c1!c2")},
-	{name: "roll out: nothing behind a step back", on: overlaid("restart b", "bad b exits", "undo b ! exits", "ok b"), do: TurnOperation{ID: 11, Number: 3, Step: StepRestart, Members: []string{"c"}, Deadline: 70_000}, want: ErrStep},
-	{name: "roll out what failed before", on: then(overlaid("restart b", "bad b exits", "undo b ! exits", "ok b", "failed"), with(change(rollout(), func(c *StartOperation) { c.Deadline = 90_000 }))), do: TurnOperation{ID: 17, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, check: expectRolling(StepRestart, Running, "b:c2")},
-	{name: "roll out where nobody knows the way back", on: func(t testing.TB) *State { return must(t, leased(t), rollout()) }, do: TurnOperation{ID: 7, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, want: ErrStep},
+	{name: "roll out", on: overlaid(), do: StartNextStep{ID: 11, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, check: expectRolling(StepRestart, Running, "b:c2")},
+	{name: "roll out on the holder", on: overlaid(), do: StartNextStep{ID: 11, Number: 1, Step: StepRestart, Members: []string{"a"}, Deadline: 70_000}, want: ErrHolds},
+	{name: "roll out: take back", on: overlaid("restart b", "bad b exits"), do: StartNextStep{ID: 11, Number: 2, Step: StepUndo, Members: []string{"b"}, Fault: "b exits", Deadline: 70_000}, check: expectRolling(StepUndo, Running, "b:c1!c2")},
+	{name: "roll out: nothing behind a step back", on: overlaid("restart b", "bad b exits", "undo b ! exits", "ok b"), do: StartNextStep{ID: 11, Number: 3, Step: StepRestart, Members: []string{"c"}, Deadline: 70_000}, want: ErrStep},
+	{name: "roll out what failed before", on: then(overlaid("restart b", "bad b exits", "undo b ! exits", "ok b", "failed"), with(change(rollout(), func(c *StartOperation) { c.Deadline = 90_000 }))), do: StartNextStep{ID: 17, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, check: expectRolling(StepRestart, Running, "b:c2")},
+	{name: "roll out where nobody knows the way back", on: func(t testing.TB) *State { return must(t, leased(t), rollout()) }, do: StartNextStep{ID: 7, Number: 1, Step: StepRestart, Members: []string{"b"}, Deadline: 70_000}, want: ErrStep},
 }
 
 // forked returns the script of a hard fork up to the fork, plus more.

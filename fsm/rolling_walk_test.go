@@ -66,7 +66,7 @@ func (w *walk) take(t *testing.T, seed uint64, steps int, met map[string]int) {
 
 // name describes an accepted command's effect on an operation.
 func (w *walk) name(before *State, c Command) string {
-	if turn, ok := c.(TurnOperation); ok {
+	if turn, ok := c.(StartNextStep); ok {
 		o, _ := before.Operation(turn.ID)
 		return o.Kind + ": " + turn.Step
 	}
@@ -113,7 +113,7 @@ func (w *walk) next() Entry {
 			return e
 		}
 		if o.Handoff != nil && w.rand.IntN(4) > 0 {
-			return w.entry(PutHome{"a", Runs{Tag: "v1.0.0", Config: "v1.0.0"}})
+			return w.entry(PutHome{"a", NodeReport{Tag: "v1.0.0", Config: "v1.0.0"}})
 		}
 		return w.entry(FinishOperation{ID: o.ID, Number: o.expiry(), Step: o.Current().Name, Outcome: Failed})
 	}
@@ -150,21 +150,21 @@ func (w *walk) candidates() [][]Entry {
 				faults = append(faults, "x")
 			}
 			for _, fault := range faults {
-				for _, list := range append([][]string{nil, s.Left(o)}, singles(members)...) {
-					turned = append(turned, w.entry(TurnOperation{ID: o.ID, Number: o.Number(), Step: step, Members: list, Fault: fault, Deadline: deadline}))
+				for _, list := range append([][]string{nil, s.RemainingMembers(o)}, singles(members)...) {
+					turned = append(turned, w.entry(StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: step, Members: list, Fault: fault, Deadline: deadline}))
 				}
 			}
 		}
-		for _, p := range now.Parts {
-			c := ReportOperation{ID: o.ID, Number: o.Number(), Member: p.Member, Incarnation: s.Members[p.Member].Incarnation, Percent: 50, Text: "half"}
+		for _, p := range now.Assignments {
+			c := ReportOperation{ID: o.ID, Number: o.StepNumber(), Member: p.Member, Incarnation: s.Members[p.Member].Incarnation, Percent: 50, Text: "half"}
 			good, bad := c, c
 			good.Ended, bad.Ended, bad.Fault = true, true, "exits"
 			reported = append(reported, w.entry(good), w.entry(good), w.entry(good), w.entry(good), w.entry(good), w.entry(good), w.entry(c), w.entry(bad))
 		}
 		for _, outcome := range []Outcome{Done, Done, Failed, Canceled} {
-			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Number: o.Number(), Step: now.Name, Outcome: outcome}))
+			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Number: o.StepNumber(), Step: now.Name, Outcome: outcome}))
 		}
-		ended = append(ended, w.entry(CancelOperation{ID: o.ID}), Entry{At: o.Deadline + 1, By: "a", Command: ExpireOperation{ID: o.ID, Step: now.Name, Number: o.Number()}})
+		ended = append(ended, w.entry(CancelOperation{ID: o.ID}), Entry{At: o.Deadline + 1, By: "a", Command: ExpireOperation{ID: o.ID, Step: now.Name, Number: o.StepNumber()}})
 		for _, id := range members {
 			handed = append(handed, w.entry(child(o.ID, id, deadline)))
 		}
@@ -183,7 +183,7 @@ func (w *walk) candidates() [][]Entry {
 	next, l := s.Lease.Epoch+1, s.Lease
 	world = []Entry{
 		w.entry(PutMember{m}), w.entry(PutMember{m}), w.entry(grantOf(next, id, s.Members[id].Incarnation, l.Last+1, l.Last+4, "")), w.entry(extendOf(l.Epoch, l.Incarnation, l.Last+2)),
-		w.entry(Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}), w.entry(PutHome{id, Runs{Tag: tag, Config: tag, Overlaid: s.Cluster.Overlaid}}), w.entry(PatchCluster{Overlay: &tag}),
+		w.entry(Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}), w.entry(PutHome{id, NodeReport{Tag: tag, Config: tag, OverlayRevision: s.Cluster.OverlayRevision}}), w.entry(PatchCluster{Overlay: &tag}),
 	}
 	if w.rand.IntN(6) == 0 {
 		world = append(world, w.entry(RemoveMember{ID: id}))

@@ -33,9 +33,9 @@ type Round struct {
 	Hours     []Hour                   `json:"hours,omitempty"` // hourly totals, oldest first, bounded. Since version 5
 
 	// Since version 6:
-	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows whose counts are final
-	Gaps    []Gap        `json:"gaps,omitempty"`    // uncounted slot ranges, oldest first, bounded
-	Skipped chain.Slot   `json:"skipped,omitempty"` // last slot of the newest gap, even if it was filled later
+	Final   []chain.Slot     `json:"final,omitempty"`   // first slots of the Windows whose counts are final
+	Gaps    []UncountedSlots `json:"gaps,omitempty"`    // uncounted slot ranges, oldest first, bounded
+	Skipped chain.Slot       `json:"skipped,omitempty"` // last slot of the newest gap, even if it was filled later
 }
 
 // ProducerRound is one producer's status in the round.

@@ -9,16 +9,16 @@ import (
 
 const maxGaps = 16
 
-// Gap is a range of whole windows in which nobody counted our slots.
-type Gap struct {
+// UncountedSlots is a range of whole windows in which nobody counted our slots.
+type UncountedSlots struct {
 	First chain.Slot `json:"first"`
 	Last  chain.Slot `json:"last"`
 }
 
 // Contains reports whether a slot is in the gap.
-func (g Gap) Contains(slot chain.Slot) bool { return g.First <= slot && slot <= g.Last }
+func (g UncountedSlots) Contains(slot chain.Slot) bool { return g.First <= slot && slot <= g.Last }
 
-func (g Gap) isValid() bool {
+func (g UncountedSlots) isValid() bool {
 	return g.First < g.Last && g.First == g.First.WindowFirst() && g.Last == g.Last.WindowLast()
 }
 
@@ -31,13 +31,13 @@ type SettleWindow struct {
 // NoteGap records that some of our windows were not counted, so the totals are not mistaken for complete.
 // Since version 6.
 type NoteGap struct {
-	Gap Gap `json:"gap"`
+	Gap UncountedSlots `json:"gap"`
 }
 
 // FillGap adds a member's local slot counts for all or part of a gap to the totals. Since version 6.
 type FillGap struct {
-	Gap   Gap    `json:"gap"`
-	Hours []Hour `json:"hours"`
+	Gap   UncountedSlots `json:"gap"`
+	Hours []Hour         `json:"hours"`
 }
 
 func (SettleWindow) Kind() string { return "round.settle" }
@@ -87,7 +87,7 @@ func (c NoteGap) apply(s *State, e Entry) error {
 
 func (c FillGap) apply(s *State, e Entry) error {
 	g := c.Gap
-	i := slices.IndexFunc(s.Round.Gaps, func(o Gap) bool { return o.Contains(g.First) && o.Contains(g.Last) })
+	i := slices.IndexFunc(s.Round.Gaps, func(o UncountedSlots) bool { return o.Contains(g.First) && o.Contains(g.Last) })
 	if i < 0 || !g.isValid() {
 		return ErrRound.with("the slots from %d to %d are not in a gap", g.First, g.Last)
 	}
@@ -102,7 +102,7 @@ func (c FillGap) apply(s *State, e Entry) error {
 		sum.Missed += h.Missed
 	}
 	old := s.Round.Gaps[i]
-	rest := slices.DeleteFunc([]Gap{{old.First, g.First - 1}, {g.Last + 1, old.Last}}, func(o Gap) bool {
+	rest := slices.DeleteFunc([]UncountedSlots{{old.First, g.First - 1}, {g.Last + 1, old.Last}}, func(o UncountedSlots) bool {
 		return o.First < old.First || o.Last > old.Last || o.First > o.Last
 	})
 	gaps := slices.Concat(s.Round.Gaps[:i], rest, s.Round.Gaps[i+1:])
@@ -126,12 +126,12 @@ func (r Round) Counted(first chain.Slot) (Window, bool) {
 // IsFinal reports whether the window that starts at a slot was counted on an irreversible chain.
 func (r Round) IsFinal(first chain.Slot) bool { return slices.Contains(r.Final, first) }
 
-// Lacks reports whether the window starting at first is missing from the totals: it is in a gap, or not counted yet.
-func (r Round) Lacks(first chain.Slot) bool {
+// IsUncounted reports whether the window starting at first is missing from the totals: it is in a gap, or not counted yet.
+func (r Round) IsUncounted(first chain.Slot) bool {
 	if _, ok := r.Counted(first); ok {
 		return false
 	}
-	return first >= r.nextUncounted() || slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.Contains(first) })
+	return first >= r.nextUncounted() || slices.ContainsFunc(r.Gaps, func(g UncountedSlots) bool { return g.Contains(first) })
 }
 
 // nextUncounted returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.

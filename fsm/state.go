@@ -54,7 +54,7 @@ type State struct {
 	// Entry version 4.
 
 	Backups map[string]Backup `json:"backups,omitempty"` // the catalogue, by id, bounded
-	Dropped []Dropped         `json:"dropped,omitempty"` // removed backups, oldest first, bounded
+	Dropped []DroppedBackup   `json:"dropped,omitempty"` // removed backups, oldest first, bounded
 	Plans   map[string]Plan   `json:"plans,omitempty"`   // by id, bounded
 
 	// Entry version 5, which also added fields to Cluster, Member, Round and Event.
@@ -69,11 +69,11 @@ type State struct {
 	Workers  map[string]Worker  `json:"workers,omitempty"`   // by name, bounded
 
 	// Entry version 7.
-	Final      chain.Block `json:"final,omitzero"`      // our newest block that a holder has seen become irreversible [L17]
-	Standstill Standstill  `json:"standstill,omitzero"` // the current or last pause for a local chain snapshot
+	Final         chain.Block   `json:"final,omitzero"`      // our newest block that a holder has seen become irreversible [L17]
+	SnapshotPause SnapshotPause `json:"standstill,omitzero"` // the current or last pause for a local chain snapshot
 
 	// Entry version 8.
-	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // the log gap that the last recovery or outage may have left
+	Unrecorded LogGap `json:"unrecorded,omitzero"` // the log gap that the last recovery or outage may have left
 
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // last slot that an abandoned raft log may have leased [S15]

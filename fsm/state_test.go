@@ -122,7 +122,7 @@ func TestEntriesAreBounded(t *testing.T) {
 func TestLongReasonsAreCutBeforeTheLog(t *testing.T) {
 	text := strings.Repeat("\x01ä", MaxEntry)
 	for _, c := range []Command{
-		TurnOperation{ID: 1, Number: 1, Step: StepUndo, Members: []string{"a"}, Fault: text}, ReportOperation{ID: 1, Number: 1, Member: "a", Text: text, Ended: true, Fault: text},
+		StartNextStep{ID: 1, Number: 1, Step: StepUndo, Members: []string{"a"}, Fault: text}, ReportOperation{ID: 1, Number: 1, Member: "a", Text: text, Ended: true, Fault: text},
 		FinishOperation{ID: 1, Step: StepUndo, Number: 1, Outcome: Failed, Reason: text}, CancelOperation{ID: 1, Reason: text},
 		RaiseAlarm{Name: "backup", Text: text, Details: Details{Reason: text}}, NoteCrash{ID: 1, Member: "a", Exit: text},
 		Grant{Epoch: 1, Reason: text, Details: Details{Reason: text}}, Release{Epoch: 1, Reason: text},
@@ -166,7 +166,7 @@ func TestDecodeNeverGuesses(t *testing.T) {
 			t.Errorf("%s was decoded as %+v", name, e)
 		}
 	}
-	if Since("lease.grant") != 1 || Since("lease.steal") != 0 {
+	if VersionOfKind("lease.grant") != 1 || VersionOfKind("lease.steal") != 0 {
 		t.Error("Since is wrong")
 	}
 }

@@ -93,7 +93,7 @@ var nextTaskSteps = map[string]map[string][]string{
 	KindScan:    {StepQueued: {StepValidate}, StepValidate: {StepScan}},
 }
 
-// isRollOrTask reports whether an operation advances by TurnOperation and ReportOperation.
+// isRollOrTask reports whether an operation advances by StartNextStep and ReportOperation.
 func (o Operation) isRollOrTask() bool { return o.Roll != nil || o.Task != nil }
 
 // NextStep returns the step after the current one of a backup operation; "" if it is the last.

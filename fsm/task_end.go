@@ -87,12 +87,12 @@ func (o Operation) clampReportTime(at int64) int64 {
 func (s *State) checkFinishTask(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
-	case c.Number != o.Number():
-		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
-	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Task.Cancel || !step.Over()):
+	case c.Number != o.StepNumber():
+		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.StepNumber(), c.Number)
+	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Task.Cancel || !step.Finished()):
 		return ErrStep.with("a backup operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome == Done && (o.NextStep() != "" || step.hasFailed()):
-		return ErrStep.with("step %d, %q, is not the last step, or has not succeeded", o.Number(), step.Name)
+		return ErrStep.with("step %d, %q, is not the last step, or has not succeeded", o.StepNumber(), step.Name)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	switch {
 	case step.Name == StepReplace:
 		return ErrStep.with("operation %d is replacing a node's data, and will end by itself", c.ID)
-	case !stepStopsNodes(step.Name) || step.Over():
+	case !stepStopsNodes(step.Name) || step.Finished():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Task.Cancel:
 		return nil

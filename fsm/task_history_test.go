@@ -5,7 +5,7 @@ import "testing"
 func TestReplaceHistoryNeedsVersion9(t *testing.T) {
 	start := StartOperation{Name: KindRestore, Task: &Task{ReplaceHistory: true}}
 	for _, c := range []Command{start, FirePlan{Start: &start}, PutPlan{Plan: Plan{Task: *start.Task}}} {
-		if got := Needs(c); got != 9 {
+		if got := MinVersionOf(c); got != 9 {
 			t.Errorf("%s: got version %d, want 9", c.Kind(), got)
 		}
 	}

@@ -154,7 +154,7 @@ func (m *machine) became(t failer, before, after *State, e Entry, was BackupStat
 	}
 	_, found := c.(PutBackup)
 	_, expires := c.(ExpireBackup)
-	turn, turns := c.(TurnOperation)
+	turn, turns := c.(StartNextStep)
 	ok := false
 	switch from := was; b.State {
 	case BackupRunning:
@@ -205,14 +205,14 @@ func (m *machine) tasks(t failer, before, after *State, e Entry, took bool) {
 		if b, ok := after.Backups[o.Task.Backup]; ok && o.Kind != KindBackup && b.State != BackupDone && b.State != BackupDamaged {
 			t.Fatalf("%s %d uses %q, which is %s", o.Kind, o.ID, b.ID, b.State)
 		}
-		if o.Kind == KindBackup && o.NextStep() == "" && len(o.Current().Parts) > 0 && o.Current().Over() && o.Current().Faults() == "" && after.Backups[o.Task.Backup].State == BackupRunning {
+		if o.Kind == KindBackup && o.NextStep() == "" && len(o.Current().Assignments) > 0 && o.Current().Finished() && o.Current().Faults() == "" && after.Backups[o.Task.Backup].State == BackupRunning {
 			t.Fatalf("%s %d has stored %q, which is still being made", o.Kind, o.ID, o.Task.Backup)
 		}
 	}
 	if running > maxTasks {
 		t.Fatalf("%d operations on backups", running)
 	}
-	if turn, ok := e.Command.(TurnOperation); ok && took {
+	if turn, ok := e.Command.(StartNextStep); ok && took {
 		o, _ := after.Operation(turn.ID)
 		l := before.Lease
 		gone := o.Kind == KindRestore && before.Members[l.Holder].Incarnation != l.Incarnation // such a holder can no longer sign

@@ -113,7 +113,7 @@ const maxPromptRestores = 3
 
 func (s *State) restoresInLastDay(member string, at int64) (count int) {
 	const day = 24 * 60 * 60 * 1000
-	for _, o := range s.Remembered() {
+	for _, o := range s.KnownOperations() {
 		if o.Kind == KindRestore && o.Task.Auto && o.Task.Member == member && at-o.Started < day {
 			count++
 		}
@@ -134,7 +134,7 @@ func (s *State) restoredRecently(member string, at int64) bool {
 	if h := s.Homes[member]; h.Restored != 0 && at-h.Restored < autoRestoreInterval {
 		return true
 	}
-	return slices.ContainsFunc(s.Remembered(), func(o Operation) bool {
+	return slices.ContainsFunc(s.KnownOperations(), func(o Operation) bool {
 		autoRestore := o.Kind == KindRestore && o.Task != nil && o.Task.Auto
 		return autoRestore && o.Task.Member == member && o.Outcome != Running && at-o.Ended < autoRestoreInterval
 	})

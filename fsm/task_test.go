@@ -10,8 +10,8 @@ import (
 // chainID is the chain of the backups in these tests; homed has no chain id.
 var chainID = strings.Repeat("c0", 32)
 
-func stored(change ...func(*Stored)) Stored {
-	c := Stored{ChainID: chainID, First: 1, Head: 2000, LIB: 1990, Version: "v1.0.0", Files: 7, Size: 1 << 30, Data: 1 << 29, Stored: 1 << 28, Manifest: strings.Repeat("5a", 32)}
+func stored(change ...func(*BackupContents)) BackupContents {
+	c := BackupContents{ChainID: chainID, First: 1, Head: 2000, LIB: 1990, Version: "v1.0.0", Files: 7, Size: 1 << 30, Data: 1 << 29, Stored: 1 << 28, Manifest: strings.Repeat("5a", 32)}
 	for _, f := range change {
 		f(&c)
 	}
@@ -81,8 +81,8 @@ func expectTask(step string, outcome Outcome, backups ...string) func(*State) bo
 	return all(expectRolling(step, outcome, ""), expectCatalogue(backups...))
 }
 
-func turnTo(id uint64, number int, step string, members ...string) TurnOperation {
-	return TurnOperation{ID: id, Number: number, Step: step, Members: members, Deadline: 70_000}
+func turnTo(id uint64, number int, step string, members ...string) StartNextStep {
+	return StartNextStep{ID: id, Number: number, Step: step, Members: members, Deadline: 70_000}
 }
 
 // reports adds a member's report to the end of a script.
@@ -90,7 +90,9 @@ func reports(number int, change ...func(*ReportOperation)) ReportOperation {
 	return report(number, "b", append([]func(*ReportOperation){over2}, change...)...)
 }
 
-func reportStored(c Stored) func(*ReportOperation) { return func(r *ReportOperation) { r.Stored = &c } }
+func reportStored(c BackupContents) func(*ReportOperation) {
+	return func(r *ReportOperation) { r.Stored = &c }
+}
 func fails(why string) func(*ReportOperation) {
 	return func(r *ReportOperation) { r.Fault = why }
 }
@@ -273,13 +275,13 @@ func restored(t testing.TB) *State {
 var taskTurnRules = []rule{
 	{name: "a backup begins", on: on(startBackup("b1", func(t *Task) { t.Keep = 5 })), do: turnTo(rollID, 1, StepPrepare, "b"), check: all(expectTask(StepPrepare, Running, "b1 running"), func(s *State) bool {
 		o := newest(&testing.T{}, s)
-		_, stops := s.Working("b")
+		_, stops := s.OperationStopping("b")
 		return backup(s, "b1") == Backup{ID: "b1", Copies: CopiesData, Repository: "main", State: BackupRunning, Member: "b", Operation: rollID, Created: 11_000} &&
 			o.Task.Member == "b" && o.Current().Assignee == "b" && part(s, "b").Incarnation == inc("b", 0) && !stops && !o.Disruptive() && history(s).Text == "backup 10: prepare"
 	})},
 	{name: "of a chain snapshot", on: on(startBackup("b1", ofChain)), do: turnTo(rollID, 1, StepSnapshot, "b"), check: expectTask(StepSnapshot, Running, "b1 running")},
-	{name: "of a chain snapshot, which takes a week", on: on(startBackup("b1", ofChain)), do: change(turnTo(rollID, 1, StepSnapshot, "b"), func(c *TurnOperation) { c.Deadline = 11_000 + MaxTask }), check: expectTask(StepSnapshot, Running, "b1 running")},
-	{name: "with a deadline beyond a week", on: on(startBackup("b1")), do: change(turnTo(rollID, 1, StepPrepare, "b"), func(c *TurnOperation) { c.Deadline = 11_001 + MaxTask }), want: ErrDeadline},
+	{name: "of a chain snapshot, which takes a week", on: on(startBackup("b1", ofChain)), do: change(turnTo(rollID, 1, StepSnapshot, "b"), func(c *StartNextStep) { c.Deadline = 11_000 + MaxTask }), check: expectTask(StepSnapshot, Running, "b1 running")},
+	{name: "with a deadline beyond a week", on: on(startBackup("b1")), do: change(turnTo(rollID, 1, StepPrepare, "b"), func(c *StartNextStep) { c.Deadline = 11_001 + MaxTask }), want: ErrDeadline},
 	{name: "of data, by a chain snapshot", on: on(startBackup("b1")), do: turnTo(rollID, 1, StepSnapshot, "b"), want: ErrStep},
 	{name: "of a chain snapshot, with the node stopped", on: on(startBackup("b1", ofChain)), do: turnTo(rollID, 1, StepPrepare, "b"), want: ErrStep},
 	{name: "at the end", on: on(startBackup("b1")), do: turnTo(rollID, 1, StepStore, "b"), want: ErrStep},
@@ -305,7 +307,7 @@ var taskTurnRules = []rule{
 		full.Backups = catalogued(BackupExpired)(t).Backups
 		return &full
 	}), do: turnTo(rollID, 1, StepPrepare, "b"), check: all(expectRolling(StepPrepare, Running, ""), func(s *State) bool {
-		condemned, known := s.Condemned("gone", "old-000")
+		condemned, known := s.ShouldSweep("gone", "old-000")
 		return len(s.Backups) == MaxBackups && backup(s, "b1").State == BackupRunning && backup(s, "old-000").ID == "" && condemned && known
 	})},
 	{name: "of an id that was found meanwhile", on: then(on(startBackup("b1"), "prepare b"), func(t testing.TB, s *State) *State { // with the id of a queued operation
@@ -315,11 +317,11 @@ var taskTurnRules = []rule{
 	}), do: turnTo(rollID+2, 2, StepPrepare, "b"), want: ErrAsked},
 
 	{name: "the node is copied", on: on(startBackup("b1"), "prepare b", "ok b"), do: turnTo(rollID, 2, StepCopy, "b"), check: all(expectTask(StepCopy, Running, "b1 running"), func(s *State) bool {
-		o, stops := s.Working("b")
+		o, stops := s.OperationStopping("b")
 		return stops && o.ID == rollID && o.Disruptive()
 	})},
-	{name: "for a day", on: on(startBackup("b1"), "prepare b", "ok b"), do: change(turnTo(rollID, 2, StepCopy, "b"), func(c *TurnOperation) { c.Deadline = 13_000 + MaxStopped }), check: expectTask(StepCopy, Running, "b1 running")},
-	{name: "for longer", on: on(startBackup("b1"), "prepare b", "ok b"), do: change(turnTo(rollID, 2, StepCopy, "b"), func(c *TurnOperation) { c.Deadline = 13_001 + MaxStopped }), want: ErrDeadline},
+	{name: "for a day", on: on(startBackup("b1"), "prepare b", "ok b"), do: change(turnTo(rollID, 2, StepCopy, "b"), func(c *StartNextStep) { c.Deadline = 13_000 + MaxStopped }), check: expectTask(StepCopy, Running, "b1 running")},
+	{name: "for longer", on: on(startBackup("b1"), "prepare b", "ok b"), do: change(turnTo(rollID, 2, StepCopy, "b"), func(c *StartNextStep) { c.Deadline = 13_001 + MaxStopped }), want: ErrDeadline},
 	{name: "before it is prepared", on: on(startBackup("b1"), "prepare b"), do: turnTo(rollID, 2, StepCopy, "b"), want: ErrStep},
 	{name: "in the place of what was not prepared in time", on: on(startBackup("b1"), "prepare b"), at: 1 << 33, do: turnTo(rollID, 2, StepCopy, "b"), want: ErrStep},
 	{name: "though that failed", on: on(startBackup("b1"), "prepare b", "bad b no room"), do: turnTo(rollID, 2, StepCopy, "b"), want: ErrStep},
@@ -363,7 +365,7 @@ var taskTurnRules = []rule{
 		return s
 	}, do: turnTo(keptID+7, 1, StepFetch, "a"), want: ErrBackup},
 	{name: "a node's data is replaced", on: onKept(startTask(KindRestore), "fetch b", "ok b"), do: turnTo(keptID, 2, StepReplace, "b"), check: all(expectTask(StepReplace, Running, "b1 done"), func(s *State) bool {
-		o, stops := s.Working("b")
+		o, stops := s.OperationStopping("b")
 		return stops && o.Disruptive() && s.Homes["b"].Restored == 21_000
 	})},
 	{name: "a node's data is replaced before it is fetched", on: onKept(startTask(KindRestore)), do: turnTo(keptID, 1, StepReplace, "b"), want: ErrStep},
@@ -381,7 +383,7 @@ var taskReportRules = []rule{
 	{name: "progress", on: on(startBackup("b1"), "prepare b", "ok b", "copy b", "ok b", "store b"), do: report(4, "b"), check: all(expectTask(StepStore, Running, "b1 running"), func(s *State) bool { return part(s, "b").Percent == 40 })},
 	{name: "prepared", on: on(startBackup("b1"), "prepare b"), do: reports(2), check: all(expectTask(StepPrepare, Running, "b1 running"), expectRolling(StepPrepare, Running, "", until(12_000+MaxStep)))},
 	{name: "copied", on: on(startBackup("b1"), "prepare b", "ok b", "copy b"), do: reports(3), check: all(expectTask(StepCopy, Running, "b1 running"), expectRolling(StepCopy, Running, "", until(14_000+PlanTime)), func(s *State) bool {
-		_, stops := s.Working("b")
+		_, stops := s.OperationStopping("b")
 		return !stops
 	})},
 	{name: "stored", on: on(startBackup("b1", func(t *Task) { t.Keep = 5000 }), "prepare b", "ok b", "copy b", "ok b", "store b"), do: reports(4, reportStored(stored())), check: all(expectTask(StepStore, Running, "b1 done"), func(s *State) bool {
@@ -405,16 +407,16 @@ var taskReportRules = []rule{
 		s.Cluster.ChainID = strings.Repeat("ab", 32)
 		return &s
 	}, do: reports(4, reportStored(stored())), want: ErrBackup},
-	{name: "stored, of no chain", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.ChainID = "x" }))), want: ErrBackup},
-	{name: "stored, of no block", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Head = 0 }))), want: ErrBackup},
-	{name: "stored, from behind its end", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.First = 2001 }))), want: ErrBackup},
-	{name: "stored, irreversible beyond its end", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.LIB = 2001 }))), want: ErrBackup},
-	{name: "stored, of no file", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Files = 0 }))), want: ErrBackup},
-	{name: "stored, of less than nothing", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Data = -1 }))), want: ErrBackup},
-	{name: "stored, without a manifest", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.Manifest = "" }))), want: ErrBackup},
-	{name: "stored, with a head of many words", on: storing, do: reports(4, reportStored(stored(func(c *Stored) { c.HeadID = "x" }))), want: ErrBackup},
+	{name: "stored, of no chain", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.ChainID = "x" }))), want: ErrBackup},
+	{name: "stored, of no block", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.Head = 0 }))), want: ErrBackup},
+	{name: "stored, from behind its end", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.First = 2001 }))), want: ErrBackup},
+	{name: "stored, irreversible beyond its end", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.LIB = 2001 }))), want: ErrBackup},
+	{name: "stored, of no file", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.Files = 0 }))), want: ErrBackup},
+	{name: "stored, of less than nothing", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.Data = -1 }))), want: ErrBackup},
+	{name: "stored, without a manifest", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.Manifest = "" }))), want: ErrBackup},
+	{name: "stored, with a head of many words", on: storing, do: reports(4, reportStored(stored(func(c *BackupContents) { c.HeadID = "x" }))), want: ErrBackup},
 	{name: "stored, by a version of many words", on: storing, do: reports(4,
-		reportStored(stored(func(c *Stored) { c.Version = strings.Repeat("v", maxNameLength+1) }))), want: ErrBackup},
+		reportStored(stored(func(c *BackupContents) { c.Version = strings.Repeat("v", maxNameLength+1) }))), want: ErrBackup},
 	{name: "stored, and the catalogue has something else there", on: func(t testing.TB) *State {
 		s := *storing(t)
 		s.Backups = withKey(s.Backups, "b1", Backup{ID: "b1", State: BackupFailed, Operation: rollID})
@@ -474,7 +476,7 @@ var taskEndRules = []rule{
 	{name: "advanced as a handoff", on: on(startBackup("b1")), do: AdvanceOperation{rollID, StepValidate, StepAwait, "b", 70_000}, want: ErrStep},
 	{name: "its member is removed", on: on(startBackup("b1"), "prepare b"), do: RemoveMember{ID: "b"}, check: all(expectTask(StepPrepare, Running, "b1 running"), func(s *State) bool {
 		o := newest(&testing.T{}, s)
-		return o.Current().Over() && o.Current().Faults() == "b: it is no member any more"
+		return o.Current().Finished() && o.Current().Faults() == "b: it is no member any more"
 	})},
 	{name: "its member is removed, whose node is stopped", on: on(startBackup("b1"), "prepare b", "ok b", "copy b"), do: RemoveMember{ID: "b"}, want: ErrBusy},
 	{name: "a member is removed that was to be avoided", on: on(startBackup("b1", avoid("b", "c"))), do: RemoveMember{ID: "b"}, check: func(s *State) bool { return slices.Equal(task(s).Avoid, []string{"c"}) }},

@@ -66,14 +66,14 @@ func (w *taskWalk) candidates() [][]Entry {
 	for _, o := range s.RunningOperations() {
 		now := o.Current()
 		if o.Task == nil {
-			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Step: now.Name, Number: o.expiry(), Outcome: Failed}), w.entry(TurnOperation{ID: o.ID, Number: o.Number(), Step: StepRestart, Members: []string{"b"}, Deadline: deadline}))
+			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Step: now.Name, Number: o.expiry(), Outcome: Failed}), w.entry(StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: StepRestart, Members: []string{"b"}, Deadline: deadline}))
 			continue
 		}
 		for _, members := range append([][]string{nil}, singles([]string{"a", "b", "c"})...) {
-			turned = append(turned, w.entry(TurnOperation{ID: o.ID, Number: o.Number(), Step: o.NextStep(), Members: members, Deadline: deadline}))
+			turned = append(turned, w.entry(StartNextStep{ID: o.ID, Number: o.StepNumber(), Step: o.NextStep(), Members: members, Deadline: deadline}))
 		}
-		for _, p := range now.Parts {
-			c := ReportOperation{ID: o.ID, Number: o.Number(), Member: p.Member, Incarnation: s.Members[p.Member].Incarnation, Percent: 50, Text: "half"}
+		for _, p := range now.Assignments {
+			c := ReportOperation{ID: o.ID, Number: o.StepNumber(), Member: p.Member, Incarnation: s.Members[p.Member].Incarnation, Percent: 50, Text: "half"}
 			good, bad, torn := c, c, c
 			good.Ended, bad.Ended, bad.Fault, torn.Ended, torn.Fault, torn.Damaged = true, true, "exits", true, "torn", true
 			if now.Name == StepStore {
@@ -84,11 +84,11 @@ func (w *taskWalk) candidates() [][]Entry {
 			found.Operation, found.Incarnation, found.Backup.Repository = o.ID, s.Members[p.Member].Incarnation, o.Task.Repository
 			catalogue = append(catalogue, w.entry(found))
 		}
-		done = append(done, w.entry(FinishOperation{ID: o.ID, Number: o.Number(), Step: now.Name, Outcome: Done}))
+		done = append(done, w.entry(FinishOperation{ID: o.ID, Number: o.StepNumber(), Step: now.Name, Outcome: Done}))
 		for _, outcome := range []Outcome{Failed, Canceled} {
-			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Number: o.Number(), Step: now.Name, Outcome: outcome}))
+			ended = append(ended, w.entry(FinishOperation{ID: o.ID, Number: o.StepNumber(), Step: now.Name, Outcome: outcome}))
 		}
-		ended = append(ended, w.entry(CancelOperation{ID: o.ID}), Entry{At: o.Deadline + 1, By: "a", Command: ExpireOperation{ID: o.ID, Step: now.Name, Number: o.Number()}})
+		ended = append(ended, w.entry(CancelOperation{ID: o.ID}), Entry{At: o.Deadline + 1, By: "a", Command: ExpireOperation{ID: o.ID, Step: now.Name, Number: o.StepNumber()}})
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Backups)) {
 		b := s.Backups[id]

@@ -35,8 +35,8 @@ func (c EndTrial) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// Verdict says which node failed its trial, and why. Since version 10.
-type Verdict struct {
+// TrialFailure says which node failed its trial, and why. Since version 10.
+type TrialFailure struct {
 	Member string `json:"member"`
 	Reason string `json:"reason"`
 }
@@ -45,8 +45,8 @@ type Verdict struct {
 // failed, because the change may span several operations, but skips the members that this operation has yet to handle.
 // Since version 10.
 type FailTrial struct {
-	ID      uint64  `json:"id"`
-	Verdict Verdict `json:"verdict"`
+	ID      uint64       `json:"id"`
+	Verdict TrialFailure `json:"verdict"`
 }
 
 // Kind implements Command.
@@ -61,10 +61,10 @@ func (c FailTrial) apply(s *State, _ Entry) error {
 		return ErrStep.with("operation %d awaits no verdict", c.ID)
 	}
 	o.Roll = new(*o.Roll)
-	o.Roll.Verdict = &Verdict{Member: clip(c.Verdict.Member), Reason: clip(c.Verdict.Reason)}
+	o.Roll.Verdict = &TrialFailure{Member: clip(c.Verdict.Member), Reason: clip(c.Verdict.Reason)}
 	s.replaceOperation(o)
 	for _, id := range s.MemberIDs() {
-		if t := s.Homes[id].Trial; t.Operation != 0 && !slices.Contains(s.Left(o), id) {
+		if t := s.Homes[id].Trial; t.Operation != 0 && !slices.Contains(s.RemainingMembers(o), id) {
 			t.Failed = true
 			s.setTrial(id, t)
 		}
@@ -85,7 +85,7 @@ func (o Operation) ChangedAt(member string) int64 {
 		return 0
 	}
 	for _, step := range o.Steps {
-		part, own := step.Part(member)
+		part, own := step.AssignmentOf(member)
 		restartChanges := o.Kind == KindRollout || part.Has(CauseNewProgram)
 		if own && (step.Name == StepSwitch || (step.Name == StepRestart && restartChanges)) {
 			return step.Since
@@ -96,7 +96,7 @@ func (o Operation) ChangedAt(member string) int64 {
 
 // trialFrom returns the trial that an operation has begun on a member; ok is false if the node was not changed.
 func (s *State) trialFrom(o Operation, member string) (t Trial, ok bool) {
-	runs := s.Homes[member].Runs
+	runs := s.Homes[member].Reported
 	t = Trial{Operation: o.ID, Since: o.ChangedAt(member), Tag: runs.Tag, Config: runs.Config}
 	switch o.Kind {
 	case KindUpgrade:

@@ -14,7 +14,7 @@ func upgradedStandbys(t *testing.T) *State {
 }
 
 func TestAnUndoneRolloutLeavesTheVersionOnTrial(t *testing.T) {
-	upgraded := must(t, play(t, upgradedStandbys(t), "cancel"), PutHome{"b", Runs{Tag: "v2.0.0", Config: "c1"}})
+	upgraded := must(t, play(t, upgradedStandbys(t), "cancel"), PutHome{"b", NodeReport{Tag: "v2.0.0", Config: "c1"}})
 	want := upgraded.TrialOf("b")
 	if want.Operation != newest(t, upgraded).ID || want.Tag != "v2.0.0" || want.Config != "c1" || want.Failed {
 		t.Fatalf("got the trial %+v, want that of the upgrade", want)

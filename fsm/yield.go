@@ -102,8 +102,8 @@ func (s *State) checkNotYielded(last chain.Slot) error {
 	return nil
 }
 
-// Within clamps a lease's last slot to the slot before Yielded.From, if set.
-func (s *State) Within(last chain.Slot) chain.Slot {
+// ClampToYield clamps a lease's last slot to the slot before Yielded.From, if set.
+func (s *State) ClampToYield(last chain.Slot) chain.Slot {
 	if s.Yielded == nil {
 		return last
 	}

@@ -28,9 +28,9 @@ import (
 
 // The functions in this file run a manager's checks from another process. They are read-only.
 
-// Runs reports whether a manager is running in the home directory. On error from the lock file it returns false: a home
+// IsRunning reports whether a manager is running in the home directory. On error from the lock file it returns false: a home
 // without one has no manager, and a user who may not open it cannot stop one.
-func Runs(ctx context.Context, c *config.Config) bool {
+func IsRunning(ctx context.Context, c *config.Config) bool {
 	if conn, err := new(net.Dialer).DialContext(ctx, "unix", c.APISocket()); err == nil {
 		conn.Close()
 		return true

@@ -62,7 +62,7 @@ func (m *manager) crashLoopFeature() feature {
 
 // blameRecentUpgrade adds a rollback hint to the crash-loop alert of a recently upgraded node.
 func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
-	tag := s.State.Homes[s.Self].Runs.Tag
+	tag := s.State.Homes[s.Self].Reported.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
 	_, beforePrevious, _ := s.State.LastUpgrade(s.Self, previous)
 	if previous == "" || beforePrevious == tag || o.Roll.Upgrade.HardFork { // rollback is done or impossible

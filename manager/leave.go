@@ -15,7 +15,7 @@ import (
 
 // addHandoffSteps adds the shutdown steps that hand production over.
 func (m *manager) addHandoffSteps(context.Context) error {
-	m.stack.push("finalizer key", control.PassKeyTime, m.transferKey)
+	m.stack.push("finalizer key", control.MoveFinalizerKeyTime, m.transferKey)
 	m.stack.push("lease", leaseCloseTimeout, m.stepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
 		m.server.Drain()
@@ -27,7 +27,7 @@ func (m *manager) addHandoffSteps(context.Context) error {
 // stepAside hands production over. If there is no leader, or its response is lost, at worst the lease expires, so the
 // shutdown still counts as clean.
 func (m *manager) stepAside(ctx context.Context) error {
-	err := m.control.StepAside(ctx)
+	err := m.control.GiveUpLease(ctx)
 	switch {
 	case errors.Is(err, cluster.ErrLagging): // the release is committed
 		return nil
@@ -43,7 +43,7 @@ func (m *manager) addStopDelaySteps(context.Context) error {
 	m.mayDelay.Store(true)
 	limit := func() time.Duration { return leaseCloseTimeout + m.config().Manager.StopDelay.D() + time.Second }
 	m.stack.pushWithTimeoutFunc("stop delay", limit, m.leave)
-	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.transferKeyBeforeLease)
+	m.stack.push("finalizer key of the last producer", control.MoveFinalizerKeyTime, m.transferKeyBeforeLease)
 	m.stack.push("majority check", time.Second, m.warnOfLostMajority)
 	if m.opts.Keeper != nil {
 		m.stack.push("handoff for a reload", 3*leaseCloseTimeout, m.handOffForReload)

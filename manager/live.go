@@ -21,7 +21,7 @@ const Stuck = 20 * time.Second
 // ignores a missing leader or an unhealthy node, which a new process would not fix. It blocks for as long as raft's
 // main loop does; call it from one goroutine at a time.
 func (l Live) Check(ctx context.Context) error {
-	if name, silent := l.m.control.Slowest(); silent > Stuck {
+	if name, silent := l.m.control.StalestController(); silent > Stuck {
 		return fmt.Errorf("manager: the controller %q has hung for %s", name, silent.Round(time.Second))
 	}
 	return l.m.cluster.Alive(ctx)
@@ -83,6 +83,6 @@ func stopTime(c *config.Config) time.Duration {
 // Exceeding it indicates a fault.
 func StopBound(stopNode time.Duration) time.Duration {
 	const otherComponents = 10 * time.Second
-	return apiCloseTimeout + leaseCloseTimeout + control.PassKeyTime + controlCloseTimeout + clusterCloseTimeout +
+	return apiCloseTimeout + leaseCloseTimeout + control.MoveFinalizerKeyTime + controlCloseTimeout + clusterCloseTimeout +
 		stopNode + nodeStopMargin + otherComponents
 }

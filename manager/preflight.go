@@ -17,14 +17,14 @@ import (
 // A reload ends a working manager, so whatever its successor would refuse must be found before. config.Load checks what
 // the file says. The checks here go on from there: they open what it names, and compare it with what the home has stored.
 
-// Occasion is the reason for which a configuration is checked.
-type Occasion int
+// PreflightReason is the reason for which a configuration is checked.
+type PreflightReason int
 
 // The occasions.
 const (
-	AtStart       Occasion = iota // the home is locked by this process
-	AtConfigCheck                 // by a command, which may lack the service's privileges
-	AtReload                      // by the keeper, before it ends the running manager
+	AtStart       PreflightReason = iota // the home is locked by this process
+	AtConfigCheck                        // by a command, which may lack the service's privileges
+	AtReload                             // by the keeper, before it ends the running manager
 )
 
 // startRule says what a start does with a check. The other occasions refuse every problem.
@@ -66,21 +66,21 @@ type Findings struct {
 type preflight struct {
 	Findings
 	cfg      *config.Config
-	occasion Occasion
+	occasion PreflightReason
 	now      time.Time
 	running  bool         // another process is the home's manager
 	last     *startRecord // nil if the home has none
 	stored   storedFacts  // set by checkStored
 }
 
-func newPreflight(ctx context.Context, c *config.Config, occasion Occasion, now time.Time) *preflight {
-	running := occasion != AtStart && Runs(ctx, c)
+func newPreflight(ctx context.Context, c *config.Config, occasion PreflightReason, now time.Time) *preflight {
+	running := occasion != AtStart && IsRunning(ctx, c)
 	return &preflight{cfg: c, occasion: occasion, now: now, running: running, last: readStartRecord(c)}
 }
 
 // Preflight returns why a manager could not start with a valid configuration, or why a setting would not take effect.
 // config.Problems unpacks the error. It changes nothing.
-func Preflight(ctx context.Context, c *config.Config, occasion Occasion, now time.Time) (Findings, error) {
+func Preflight(ctx context.Context, c *config.Config, occasion PreflightReason, now time.Time) (Findings, error) {
 	p := newPreflight(ctx, c, occasion, now)
 	var refusals []error
 	for _, check := range checks {

@@ -189,7 +189,7 @@ func TestAReloadRefusesOnlyAMissingFileThatIsNewlyNamed(t *testing.T) {
 	before := &startRecord{Files: optionalFiles(conf)}
 	conf.Notify.WebhookFile = filepath.Join(t.TempDir(), "webhook")
 	for name, c := range map[string]struct {
-		occasion Occasion
+		occasion PreflightReason
 		last     *startRecord
 		refused  []string
 	}{

@@ -27,7 +27,7 @@ const reachInterval = 3 * time.Second
 // reachFeature reports this member's connectivity, which is used to predict the effect of losing a host.
 func (m *manager) reachFeature() feature {
 	type sample struct {
-		health.Reach
+		health.Connectivity
 		started time.Time // start time of the node's process
 	}
 	var latest atomic.Pointer[sample]
@@ -35,7 +35,7 @@ func (m *manager) reachFeature() feature {
 		failures := map[string]int{}
 		var watch linkWatch
 		for ctx.Err() == nil {
-			r := &sample{Reach: health.Reach{Unreached: m.unreachableMembers(ctx, failures), CAKey: m.hasCAKey()}}
+			r := &sample{Connectivity: health.Connectivity{Unreached: m.unreachableMembers(ctx, failures), CAKey: m.hasCAKey()}}
 			if m.local != nil {
 				r.started = m.local.Supervisor.Status().StartedAt
 				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx, &watch, r.started)
@@ -45,12 +45,12 @@ func (m *manager) reachFeature() feature {
 			_ = clock.Sleep(ctx, clock.NextTick(reachInterval))
 		}
 	}
-	report := func() *health.Reach {
+	report := func() *health.Connectivity {
 		last := latest.Load()
 		if last == nil {
 			return nil
 		}
-		r := last.Reach
+		r := last.Connectivity
 		r.Settings = m.sharedSummary.Load()
 		if r.Links != nil && !m.local.Supervisor.Status().StartedAt.Equal(last.started) {
 			r.Links = nil // the node restarted since the last sample

@@ -90,19 +90,19 @@ func (r *Recovery) Check(lost []string) error {
 	return nil
 }
 
-// Answer is an address at which a supposedly lost member accepts connections.
-type Answer struct {
+// ReachableAddress is an address at which a supposedly lost member accepts connections.
+type ReachableAddress struct {
 	Member, What, Address string
 }
 
 const probeDialTimeout = 2 * time.Second
 
-// Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
+// ProbeLostMembers probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
 // A member that answers is not lost, but a lack of response proves nothing. In a cluster without a producer only raft
 // is probed, because a relay may keep serving if it stays out of the old raft group.
-func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
+func (r *Recovery) ProbeLostMembers(ctx context.Context, lost []string) []ReachableAddress {
 	f := r.Found()
-	var targets []Answer
+	var targets []ReachableAddress
 	for _, id := range lost {
 		m := f.State.Members[id]
 		api := ""
@@ -110,7 +110,7 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 			api = u.Host
 		}
 		seen := map[string]bool{"": true}
-		for _, a := range []Answer{{id, "raft", m.Raft}, {id, "raft", f.Address(id)}, {id, "its API", api}, {id, "its node's p2p", m.P2P}} {
+		for _, a := range []ReachableAddress{{id, "raft", m.Raft}, {id, "raft", f.Address(id)}, {id, "its API", api}, {id, "its node's p2p", m.P2P}} {
 			if !seen[a.Address] && (a.What == "raft" || !f.State.Cluster.NoProducer) {
 				seen[a.Address] = true
 				targets = append(targets, a)
@@ -129,7 +129,7 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 		})
 	}
 	wg.Wait()
-	var list []Answer
+	var list []ReachableAddress
 	for i, a := range targets {
 		if answered[i] {
 			list = append(list, a)
@@ -138,15 +138,15 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	return list
 }
 
-// Beyond returns the last slot that the lost members may have signed, based on this machine's clock and the raft
+// LastPossibleSlot returns the last slot that the lost members may have signed, based on this machine's clock and the raft
 // folder. A lease ends at most MaxLease slots in the future.
-func (r *Recovery) Beyond() chain.Slot {
+func (r *Recovery) LastPossibleSlot() chain.Slot {
 	s := r.Found().State
 	return max(chain.SlotAt(r.now().UnixMilli())+fsm.MaxLease, s.Lease.Last, s.LastBlock.Slot, s.After.Slot)
 }
 
-// Go performs the recovery, leaving this member as the only one. It returns the path of the raft folder's backup.
-func (r *Recovery) Go(lost []string) (saved string, err error) {
-	recovery := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.Beyond()}
+// Perform performs the recovery, leaving this member as the only one. It returns the path of the raft folder's backup.
+func (r *Recovery) Perform(lost []string) (saved string, err error) {
+	recovery := fsm.Recovery{By: r.cfg.Manager.ID, Lost: lost, At: r.now().UnixMilli(), Beyond: r.LastPossibleSlot()}
 	return r.Run(recovery, r.cfg.RaftAddr(), r.now())
 }

@@ -387,19 +387,19 @@ func TestRunningManagerOffersWhatIsForTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	h, before := live.m.local.update, live.StopBound()
-	if v := h.View(); v.Offers != "" || v.Auto || v.Tag != "genesis" || v.Limit != 10*time.Minute {
+	if v := h.View(); v.OfferedConfig != "" || v.Auto || v.Tag != "genesis" || v.Limit != 10*time.Minute {
 		t.Fatalf("%+v", v)
 	}
 	edit(`stop_timeout = "1m"`, "stop_timeout = \"3m\"\npeers = [\"10.0.0.1:9876\"]", `"manual"`, "\"manual\"\nstep_timeout = \"7m\"")
-	v := noderig.Await(t, h, "an offer", func(v operations.UpdaterView) bool { return v.Offers != "" && v.Limit == 7*time.Minute })
-	if conf := noderig.Must[[]byte](t)(os.ReadFile(filepath.Join(home, "configs", v.Offers+".json"))); !strings.Contains(string(conf), `"peers":["10.0.0.1:9876"]`) {
+	v := noderig.Await(t, h, "an offer", func(v operations.UpdaterView) bool { return v.OfferedConfig != "" && v.Limit == 7*time.Minute })
+	if conf := noderig.Must[[]byte](t)(os.ReadFile(filepath.Join(home, "configs", v.OfferedConfig+".json"))); !strings.Contains(string(conf), `"peers":["10.0.0.1:9876"]`) {
 		t.Errorf("offered: %s", conf)
 	}
 	if got := live.StopBound() - before; got != 2*time.Minute {
 		t.Errorf("a stop may take %v longer than before", got)
 	}
 	edit(`stop_timeout = "1m"`, `stop_timeout = "2m"`)
-	noderig.Await(t, h, "all as it was", func(v operations.UpdaterView) bool { return v.Offers == "" && v.Limit == 10*time.Minute })
+	noderig.Await(t, h, "all as it was", func(v operations.UpdaterView) bool { return v.OfferedConfig == "" && v.Limit == 10*time.Minute })
 	if got := live.StopBound() - before; got != time.Minute || len(live.m.reload.Pending()) > 0 {
 		t.Errorf("a stop may take %v longer than at first, %q wait", got, live.m.reload.Pending())
 	}

@@ -18,7 +18,7 @@ func TestKeepRulesApplyOnlyWhenAgreed(t *testing.T) {
 	peer := func(alive bool, repository, rules string) health.Peer {
 		summary := new(sharedconf.Summary)
 		summary.AddRules(repository, sharedconf.Hash(rules))
-		return health.Peer{Alive: alive, Report: health.Report{Reach: &health.Reach{Settings: summary}}}
+		return health.Peer{Alive: alive, Report: health.Report{Reach: &health.Connectivity{Settings: summary}}}
 	}
 	agrees := peer(true, "main", "ours")
 	for name, c := range map[string]struct {

@@ -140,7 +140,7 @@ func (m *manager) storeTokens(ctx context.Context, list []fsm.Token) error {
 // mayBeRevoked reports whether the history leaves open that a token was revoked. The cluster goes on without a founder
 // that was interrupted while it stored the tokens.
 func mayBeRevoked(s *fsm.State, id string) bool {
-	events, complete := s.Recent()
+	events, complete := s.RecentHistory()
 	isRevocation := func(e fsm.Event) bool { return e.Kind == "token.removed" && e.Subject == id }
 	return !complete || slices.ContainsFunc(events, isRevocation)
 }

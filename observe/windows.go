@@ -226,7 +226,7 @@ func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time)
 		Due: a.total.Due, Signed: a.total.Signed, Missed: a.total.Missed, Uncounted: a.uncounted(schedule, mine, slot),
 	}
 	for _, name := range ours {
-		p := control.Standing(name, schedule, slot)
+		p := control.ProducerStatus(name, schedule, slot)
 		r.Producers = append(r.Producers, wire.ProducerRound{Producer: name, State: p.State, InSchedule: p.InSchedule})
 	}
 	r.Now, r.Next = status.Turns(schedule, mine, now)

@@ -65,7 +65,7 @@ func (s *Snapshot) finalizerOf(id string) (state, lastVoteAt string) {
 // policy returns the finalizer policy reported by the running node with the newest head, and the prefix of our
 // finalizer key in that policy. Ties go to the newest vote, since a node only knows the votes cast since it started.
 // The result is nil if no node that follows the chain has reported a policy.
-func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
+func (s *Snapshot) policy() (policy *health.FinalizerPolicy, keyStart string) {
 	var best health.Report
 	var newest chain.Slot
 	for _, id := range s.State.MemberIDs() {

@@ -16,7 +16,7 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 	// sees is the report of a node on whose chain the key of owner is our finalizer's.
 	sees := func(owner string, members ...string) func(*health.Report) {
 		return func(r *health.Report) {
-			r.Policy = &health.Policy{Savanna: true, Members: map[string]chain.Slot{}}
+			r.Policy = &health.FinalizerPolicy{Savanna: true, Members: map[string]chain.Slot{}}
 			if owner != "" {
 				r.Finality.Key, r.Policy.Voted = health.KeyStart(key(owner)), slotNow-2
 			}
@@ -57,7 +57,7 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 		"a node on another chain": {func(f *fixture) {
 			f.State.Cluster.ChainID = "abcd"
 			f.report(sees("b", "b"), "b")
-			f.report(func(r *health.Report) { r.Chain, r.Head.Slot, r.Policy = "ef", slotNow+1, &health.Policy{} }, "a")
+			f.report(func(r *health.Report) { r.Chain, r.Head.Slot, r.Policy = "ef", slotNow+1, &health.FinalizerPolicy{} }, "a")
 		}, onB, "standby active none none"},
 		"a restarted node has seen no vote": {func(f *fixture) {
 			f.report(sees("b", "b"), nodes...)
@@ -78,7 +78,7 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 			func(f *fixture) { f.report(sees(""), nodes...) }, wire.Finality{State: "none"}, "standby standby none none",
 		},
 		"before Savanna": {
-			func(f *fixture) { f.report(func(r *health.Report) { r.Policy = &health.Policy{} }, nodes...) },
+			func(f *fixture) { f.report(func(r *health.Report) { r.Policy = &health.FinalizerPolicy{} }, nodes...) },
 			wire.Finality{State: "off"}, "standby standby none none",
 		},
 		"a member has not started its node": {func(f *fixture) {

@@ -134,9 +134,9 @@ func TestRoutineOperationsEvictNoAlarmOrFailover(t *testing.T) {
 		})
 		o, _ := f.State.Operation(id)
 		outcome := []fsm.Outcome{fsm.Canceled, fsm.Failed}[i%2]
-		f.apply(fsm.FinishOperation{ID: id, Step: o.Current().Name, Number: o.Number(), Outcome: outcome})
+		f.apply(fsm.FinishOperation{ID: id, Step: o.Current().Name, Number: o.StepNumber(), Outcome: outcome})
 	}
-	if _, complete := f.State.Recent(); complete {
+	if _, complete := f.State.RecentHistory(); complete {
 		t.Fatal("the operations did not overflow the history")
 	}
 	if a := f.alert("alarm.doubled", ""); a.Severity != "critical" {

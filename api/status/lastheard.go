@@ -22,7 +22,7 @@ func (l *lastKnownAlerts) record(s *Snapshot, current []wire.Alert) {
 	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.isSilent(a.Member) })
 	for _, a := range current {
 		t := alert.Of(a.Code)
-		outlastsSilence := !t.Silence && !t.Lapses && !t.Past
+		outlastsSilence := !t.Silence && !t.ClearsWhileSilent && !t.Past
 		if s.Peers[a.Member].Alive && a.Severity != wire.Info && outlastsSilence {
 			l.alerts = append(l.alerts, a)
 		}

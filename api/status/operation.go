@@ -24,7 +24,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
 		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
 	}
-	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may have a valid reason to wait
+	overdue := o.Rolling() && o.Current().Finished() && now > o.Deadline // the next step may have a valid reason to wait
 	if o.Outcome == fsm.Running && !overdue {
 		view.Deadline = wire.FormatMillis(o.Deadline)
 	}
@@ -71,7 +71,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 // upgraded or reconfigured node to prove healthy.
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
-	if wait := operations.ProofWait(state, o, peers, now); wait != "" {
+	if wait := operations.ExplainStabilityWait(state, o, peers, now); wait != "" {
 		view.Message = wait + rollText(o)
 		view.Reason = wait
 	}
@@ -126,7 +126,7 @@ func steps(o fsm.Operation, end int64) []wire.Step {
 			Name: step.Name, Assignee: step.Assignee,
 			Since: wire.FormatMillis(step.Since), Seconds: format.Seconds(step.Since, until),
 		}
-		for _, p := range step.Parts {
+		for _, p := range step.Assignments {
 			view.Parts = append(view.Parts, wire.Part{
 				Member: p.Member, Percent: partPercent(p), Ended: wire.FormatMillis(p.Ended),
 				Text: fsm.ShownProgress(p.Text), Fault: fsm.ShownText(p.Fault),

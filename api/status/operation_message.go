@@ -27,7 +27,7 @@ func message(state *fsm.State, o fsm.Operation) string {
 func stepText(state *fsm.State, o fsm.Operation) string {
 	step := o.Current()
 	awaited := waitsFor(state, o)
-	if len(step.Parts) == 0 {
+	if len(step.Assignments) == 0 {
 		if h, ok := childHandoff(state, o); ok {
 			return fmt.Sprintf("%s: from %s to %s, %s", step.Name, h.Handoff.From, h.Handoff.To, h.Current().Name)
 		}
@@ -37,17 +37,17 @@ func stepText(state *fsm.State, o fsm.Operation) string {
 	if awaited != "" {
 		text += " (" + awaited + ")"
 	}
-	if len(step.Parts) == 1 {
-		return text + " " + partText(step.Parts[0], false)
+	if len(step.Assignments) == 1 {
+		return text + " " + partText(step.Assignments[0], false)
 	}
 	var parts []string
-	for _, p := range step.Parts {
+	for _, p := range step.Assignments {
 		parts = append(parts, partText(p, true))
 	}
 	return text + ": " + strings.Join(parts, "; ")
 }
 
-func partText(p fsm.Part, withPercent bool) string {
+func partText(p fsm.Assignment, withPercent bool) string {
 	p.Text = fsm.ShownProgress(p.Text)
 	switch {
 	case p.Fault != "":

@@ -40,8 +40,8 @@ func taskPercent(o fsm.Operation) (sum int) {
 		switch weight := taskWeights[o.Kind][step.Name]; {
 		case i+1 < len(o.Steps):
 			sum += weight
-		case len(step.Parts) == 1:
-			sum += weight * partPercent(step.Parts[0]) / 100
+		case len(step.Assignments) == 1:
+			sum += weight * partPercent(step.Assignments[0]) / 100
 		}
 	}
 	return sum
@@ -57,7 +57,7 @@ func rollPercent(o fsm.Operation) int {
 		units, sum = units+1, sum+stagingPercent(o)
 	}
 	if step := o.Steps[len(o.Steps)-1]; opstep.Of(step.Name).Rolls {
-		for _, p := range step.Parts {
+		for _, p := range step.Assignments {
 			if p.Ended == 0 && !slices.Contains(r.Done, p.Member) {
 				sum += p.Percent
 			}
@@ -75,14 +75,14 @@ func stagingPercent(o fsm.Operation) int {
 		return 100
 	}
 	sum := 0
-	parts := o.Steps[i].Parts
+	parts := o.Steps[i].Assignments
 	for _, p := range parts {
 		sum += partPercent(p)
 	}
 	return sum / max(len(parts), 1)
 }
 
-func partPercent(p fsm.Part) int {
+func partPercent(p fsm.Assignment) int {
 	if p.Ended != 0 && p.Fault == "" {
 		return 100
 	}

@@ -13,13 +13,13 @@ const outsideKey = "PUB_BLS_of_a_node_outside_of_the_cluster"
 
 // signsOutside and votesOutside are the signs of life of a node outside the cluster, some slots ago.
 func (f *fixture) signsOutside(ago chain.Slot) {
-	block := &health.Foreign{Producer: "alice", Num: 77, Slot: slotNow - ago, Until: slotNow - ago + 50}
+	block := &health.ForeignBlock{Producer: "alice", Num: 77, Slot: slotNow - ago, Until: slotNow - ago + 50}
 	f.report(func(r *health.Report) { r.Foreign = block }, "b")
 }
 
 func (f *fixture) votesOutside(ago chain.Slot) {
 	f.report(func(r *health.Report) {
-		r.Policy, r.Finality.Key = &health.Policy{Savanna: true, Voted: slotNow - ago}, health.KeyStart(outsideKey)
+		r.Policy, r.Finality.Key = &health.FinalizerPolicy{Savanna: true, Voted: slotNow - ago}, health.KeyStart(outsideKey)
 	}, nodes...)
 }
 

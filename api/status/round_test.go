@@ -156,7 +156,7 @@ func TestTotals(t *testing.T) {
 }
 
 func TestGapIsShownUntilItIsFilled(t *testing.T) {
-	f, gap := newFixture(t), fsm.Gap{First: slotNow, Last: slotNow + 119}
+	f, gap := newFixture(t), fsm.UncountedSlots{First: slotNow, Last: slotNow + 119}
 	f.OwnCount, f.State.History = control.OwnCount{}, nil // the first grant would be blamed
 	f.at(60, fsm.NoteGap{Gap: gap})
 	want := []wire.Uncounted{{Since: format.Slot(gap.First), Until: format.Slot(gap.Last + 1)}}

@@ -91,7 +91,7 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 // unverifiedSince returns a time (Unix ms) after which no backup of this kind has been verified.
 func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	removed := b.States[fsm.BackupExpired] > 0 ||
-		slices.ContainsFunc(s.State.Dropped, func(d fsm.Dropped) bool { return d.Repository == b.Repository })
+		slices.ContainsFunc(s.State.Dropped, func(d fsm.DroppedBackup) bool { return d.Repository == b.Repository })
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}

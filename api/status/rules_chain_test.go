@@ -17,7 +17,7 @@ func isolate(r *health.Report) {
 }
 
 func TestALostChain(t *testing.T) {
-	says := func(outside health.Outside, cause string, unconfirmed bool) func(*fixture) {
+	says := func(outside health.OutsideView, cause string, unconfirmed bool) func(*fixture) {
 		return func(f *fixture) {
 			f.report(isolate, "a", "b", "c")
 			f.report(func(r *health.Report) { r.Outside = outside }, "w")
@@ -28,10 +28,10 @@ func TestALostChain(t *testing.T) {
 		}
 	}
 	run(t, map[string]func(*fixture){
-		"no outside view":     says(health.Outside{}, "no peers but each other", true),
-		"cut off":             says(health.Outside{Running: true}, "we are cut off", true),
-		"halted":              says(health.Outside{Halted: true}, "probably halted", true),
-		"the others are down": says(health.Outside{Running: true, Confirmed: slotNow}, "producers are down", false),
+		"no outside view":     says(health.OutsideView{}, "no peers but each other", true),
+		"cut off":             says(health.OutsideView{Running: true}, "we are cut off", true),
+		"halted":              says(health.OutsideView{Halted: true}, "probably halted", true),
+		"the others are down": says(health.OutsideView{Running: true, Confirmed: slotNow}, "producers are down", false),
 		"one node follows it": func(f *fixture) {
 			f.report(isolate, "b", "c")
 			f.want()

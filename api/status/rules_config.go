@@ -62,14 +62,14 @@ func (s *Snapshot) checkRollout(alerts *Alerts, rollout operations.RolloutStatus
 // hasFailedConfigOnDisk reports whether the configuration on a member's disk has already failed on that member.
 func (s *Snapshot) hasFailedConfigOnDisk(id string) bool {
 	h := s.State.Homes[id]
-	return h.Refused != "" && h.Runs.Offers == h.Refused
+	return h.RefusedConfig != "" && h.Reported.OfferedConfig == h.RefusedConfig
 }
 
 // checkNodeConfigs reports configurations on disk that will not be rolled out right away.
 func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutStatus) {
 	for _, id := range s.State.MemberIDs() {
-		runs := s.State.Homes[id].Runs
-		if runs.Offers == "" {
+		runs := s.State.Homes[id].Reported
+		if runs.OfferedConfig == "" {
 			continue
 		}
 		var postponed time.Time

@@ -13,7 +13,7 @@ func TestNodesThatWaitForAHardForkAreNoProblem(t *testing.T) {
 	f.State.Operations = append(f.State.Operations, fsm.Operation{
 		ID: 50, Kind: fsm.KindUpgrade, Outcome: fsm.Running,
 		Roll:  &fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 1500, HardFork: true}},
-		Steps: []fsm.Step{{Name: fsm.StepFork, Parts: []fsm.Part{{Member: "a"}, {Member: "b"}, {Member: "c"}}}},
+		Steps: []fsm.Step{{Name: fsm.StepFork, Assignments: []fsm.Assignment{{Member: "a"}, {Member: "b"}, {Member: "c"}}}},
 	})
 	f.unfit("its node switches at the hard fork", "a", "b", "c")
 	check := func(want bool) {

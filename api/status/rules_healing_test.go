@@ -50,7 +50,7 @@ func TestAVacantLeaseNamesTheCommandThatEndsIt(t *testing.T) {
 func TestAHalfDoneUpgradeIsReported(t *testing.T) {
 	f := newFixture(t)
 	runs := func(id, tag, version string) {
-		f.apply(fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: tag}})
+		f.apply(fsm.PutHome{Member: id, Reported: fsm.NodeReport{Tag: tag}})
 		f.member(id, func(m *fsm.Member) { m.Node = version })
 	}
 	runs("a", "genesis", "v1.2.2")
@@ -69,9 +69,9 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 	f := newFixture(t)
 	before := map[string]fsm.Home{}
 	for id, tag := range map[string]string{"a": "v1.2.2", "b": "v1.2.3", "c": "v1.2.3"} {
-		f.apply(fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: tag}})
+		f.apply(fsm.PutHome{Member: id, Reported: fsm.NodeReport{Tag: tag}})
 		f.member(id, func(m *fsm.Member) { m.Node = tag })
-		before[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1.2.2"}}
+		before[id] = fsm.Home{Reported: fsm.NodeReport{Tag: "v1.2.2"}}
 	}
 	f.State.Decisions = []fsm.Operation{{ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Failed, Roll: &fsm.Roll{
 		Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Before: before, Done: []string{"b", "c"},

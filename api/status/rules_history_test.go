@@ -8,7 +8,7 @@ import (
 )
 
 func TestTheRangeThatARestoreMayUse(t *testing.T) {
-	watch := health.Watch{History: nodehistory.Report{History: nodehistory.History{
+	watch := health.WatchdogReport{History: nodehistory.Report{History: nodehistory.History{
 		Kinds: nodehistory.Traces, Fit: nodehistory.Range{From: 10, To: 50},
 	}}}
 	for name, c := range map[string]struct {

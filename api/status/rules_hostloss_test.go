@@ -14,12 +14,12 @@ func connectedFixture(t *testing.T) *fixture {
 	f := newFixture(t)
 	f.schedule(fsm.ProducingNow, "alice", "bob", "carol")
 	f.report(func(r *health.Report) {
-		r.Reach = &health.Reach{CAKey: new(true), Links: &health.Links{Members: nodes, Outside: []uint32{1, 2}}}
+		r.Reach = &health.Connectivity{CAKey: new(true), Links: &health.Links{Members: nodes, Outside: []uint32{1, 2}}}
 	}, f.State.MemberIDs()...)
 	return f
 }
 
-func (f *fixture) reach(id string) *health.Reach { return f.Peers[id].Report.Reach }
+func (f *fixture) reach(id string) *health.Connectivity { return f.Peers[id].Report.Reach }
 
 func (f *fixture) setOutsidePeers(peers []uint32, ids ...string) {
 	for _, id := range ids {

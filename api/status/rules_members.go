@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	startupGrace = 5 * time.Second // for a new manager to receive the other members' reports
-	rebootGrace  = alert.ChoreTime // for a member to return after a graceful stop
+	startupGrace = 5 * time.Second        // for a new manager to receive the other members' reports
+	rebootGrace  = alert.MaintenanceDelay // for a member to return after a graceful stop
 
 	maxReaderNodeLag = 20 // slots
 )
@@ -169,7 +169,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 		d.Hint(hintRollout)
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // for example after a test chain was reset
 		d.Detail("; all running nodes are on that chain").Hint("roundtable config set chain_id=ID")
-	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see alert state_full
+	case slices.ContainsFunc(r.Watch.Rooms, func(room health.LowSpace) bool { return room.Exhausted }): // see alert state_full
 	case r.Node == "failed" && crashedWithNewBinary(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
 			Hint("roundtable restart %s --wait", id)

@@ -16,7 +16,7 @@ const configuredTag = "genesis"
 // checkNodeVersions reports nodes that run different versions while no operation is changing them.
 func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	var last fsm.Operation // the last upgrade that has changed a node
-	for _, o := range s.State.Remembered() {
+	for _, o := range s.State.KnownOperations() {
 		switch {
 		case o.Kind != fsm.KindUpgrade:
 		case o.Outcome == fsm.Running && o.Disruptive():
@@ -28,7 +28,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	unfinished := last.ID != 0 && last.Outcome != fsm.Done
 	var tags, versions, list []string
 	for _, id := range s.State.MemberIDs() {
-		tag := s.State.Homes[id].Runs.Tag
+		tag := s.State.Homes[id].Reported.Tag
 		version := s.State.Members[id].Node
 		if tag == "" || version == "" || !s.State.Members[id].HasNode() {
 			continue
@@ -80,7 +80,7 @@ func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 		// An upgrade installs the version on all its members before switching any of them.
 		unfinished := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag
 		staged := unfinished && m.Joined <= last.Started && slices.Contains(last.Roll.Members, id)
-		return !m.HasNode() || s.State.Homes[id].Runs.Tag == tag || staged
+		return !m.HasNode() || s.State.Homes[id].Reported.Tag == tag || staged
 	})
 	if len(maybeMissing) > 0 && tag != configuredTag {
 		d.Detail("; on %s, first make sure that the home has versions/%s, "+
@@ -95,7 +95,7 @@ func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 	var members []string
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
-		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
+		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Reported.Tag))
 		failedTrial := h.Trial.Failed && h.Trial.Operation == o.ID
 		fitsCommand := previous != "" && (tag == "" || tag == previous) // one command has one tag
 		if fitsCommand && (shouldRollBack(s, o) || failedTrial) {

@@ -16,7 +16,7 @@ func TestAMemberThatJoinsAfterAnUpgradeIsToldToInstallItFirst(t *testing.T) {
 			for id, runs := range map[string][2]string{
 				"a": {"v1.2.3", "v1.2.3"}, "b": {"v1.2.3", "v1.2.3"}, "c": {configuredTag, "v1.2.2"},
 			} {
-				f.apply(fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: runs[0]}})
+				f.apply(fsm.PutHome{Member: id, Reported: fsm.NodeReport{Tag: runs[0]}})
 				f.member(id, func(m *fsm.Member) { m.Node = runs[1] })
 			}
 			f.State.Operations = remembered

@@ -108,7 +108,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
 		timeText(from)).Since(from)
-	if first, ok := control.Neglected(s.State, s.Peers, s.slot()); ok {
+	if first, ok := control.WindowMissedOutside(s.State, s.Peers, s.slot()); ok {
 		d.Detail(", and it signed nothing in our window at %s", timeText(first.UnixMilli())).
 			Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
 		return
@@ -164,7 +164,7 @@ func (s *Snapshot) explainUnfit(d *Draft) {
 	}
 	for _, c := range s.Candidates {
 		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {
-			d.Detail("; %s", control.Explain(c.ID, c.Reason))
+			d.Detail("; %s", control.ExplainUnfit(c.ID, c.Reason))
 			s.takeCommandFromVerdict(d, c.ID, c.Reason)
 			s.suggestRepair(c.ID, d)
 			return
@@ -211,7 +211,7 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 // awaitsFork reports whether a member's healthy node only waits for the block of a hard fork. For those minutes it
 // accepts no handoff, but it can sign.
 func (s *Snapshot) awaitsFork(id string) bool {
-	o, ok := s.State.Working(id)
+	o, ok := s.State.OperationStopping(id)
 	if !ok || o.Current().Name != fsm.StepFork {
 		return false
 	}

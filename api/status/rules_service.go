@@ -35,7 +35,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 		if p := s.Peers[id]; s.State.Members[id].Relay && !p.Alive {
 			reasons = append(reasons, id+" is not alive")
 		} else if p.Report.Unserved != "" {
-			reasons = append(reasons, control.Explain(id, s.unservedReason(p.Report)))
+			reasons = append(reasons, control.ExplainUnfit(id, s.unservedReason(p.Report)))
 		}
 	}
 	if len(reasons) > 0 && len(s.Serving()) == 0 {

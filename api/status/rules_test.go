@@ -23,7 +23,7 @@ func TestProductionAlerts(t *testing.T) {
 	yield := func(f *fixture, newestBlock chain.Slot) {
 		f.State.Lease.First, f.State.Lease.Last, f.State.Lease.Released = slotNow-80, slotNow-61, true
 		f.apply(fsm.Yield{From: slotNow - 60, Reason: "back to the old host"})
-		foreign := &health.Foreign{Producer: "alice", Slot: newestBlock, Until: slotNow + 9}
+		foreign := &health.ForeignBlock{Producer: "alice", Slot: newestBlock, Until: slotNow + 9}
 		f.report(func(r *health.Report) { r.Foreign = foreign }, "b")
 	}
 	run(t, map[string]func(*fixture){
@@ -61,7 +61,7 @@ func TestProductionAlerts(t *testing.T) {
 			f.State.Lease.Last = slotNow - 11
 			f.Leading, f.LeaseReason, f.LeaseCause = true, "the new leader waits", 0
 			f.want("critical no_holder: no member may sign: the new leader waits")
-			block := health.Foreign{Producer: "alice", Slot: slotNow - 1, Until: slotNow + 1}
+			block := health.ForeignBlock{Producer: "alice", Slot: slotNow - 1, Until: slotNow + 1}
 			f.report(func(r *health.Report) { r.Foreign = &block }, "b")
 			f.want("critical no_holder: no member may sign: another node produces for alice")
 		},
@@ -347,48 +347,50 @@ func TestFinalityAlerts(t *testing.T) {
 }
 
 func TestWatchdogAlerts(t *testing.T) {
-	watch := func(f *fixture, w health.Watch, ids ...string) {
+	watch := func(f *fixture, w health.WatchdogReport, ids ...string) {
 		f.report(func(r *health.Report) { r.Watch = w }, ids...)
 	}
-	space := func(f *fixture, id string, r health.Room) { watch(f, health.Watch{Rooms: []health.Room{r}}, id) }
+	space := func(f *fixture, id string, r health.LowSpace) {
+		watch(f, health.WatchdogReport{Rooms: []health.LowSpace{r}}, id)
+	}
 	run(t, map[string]func(*fixture){
 		"no blocks": func(f *fixture) {
-			watch(f, health.Watch{Behind: 120, Tried: 3, Restarted: true}, "b")
-			watch(f, health.Watch{Behind: 8}, "c")
+			watch(f, health.WatchdogReport{Behind: 120, Tried: 3, Restarted: true}, "b")
+			watch(f, health.WatchdogReport{Behind: 8}, "c")
 			f.want("warning node_without_blocks: the node of member b has received no block for 2 min although the "+
 				"chain is advancing; its peers were reconnected 3 times; it was restarted once", "info *c*for 8 s")
 		},
 		"chain stalled": func(f *fixture) {
-			watch(f, health.Watch{Still: 2400}, "a")
+			watch(f, health.WatchdogReport{Still: 2400}, "a")
 			f.want() // b and c have newer blocks
-			watch(f, health.Watch{Still: 2400}, nodes...)
+			watch(f, health.WatchdogReport{Still: 2400}, nodes...)
 			f.want("warning chain_stands: no node has received a block for 40 min*hint: roundtable members")
 		},
 		"disk filling": func(f *fixture) {
-			space(f, "a", health.Room{Dir: "/data", Left: 30 << 10, Full: 3*86400 + 5})
+			space(f, "a", health.LowSpace{Dir: "/data", Left: 30 << 10, Full: 3*86400 + 5})
 			f.want("warning disk_full: the disk with /data of member a will be full in 3 d: 30.0 GiB are left until")
 		},
 		"a full disk becomes critical only on the holder": func(f *fixture) {
-			space(f, "a", health.Room{Dir: "/data", Tight: true})
-			space(f, "b", health.Room{Dir: "/data", Tight: true})
+			space(f, "a", health.LowSpace{Dir: "/data", Tight: true})
+			space(f, "b", health.LowSpace{Dir: "/data", Tight: true})
 			f.want("warning disk_full: the disk with /data of member a is nearly full", "warning disk_full*member b")
 			f.keepFor(10 * time.Minute)
 			f.want("critical disk_full*member a", "warning disk_full*member b")
 		},
 		"a tight state database on the holder becomes critical": func(f *fixture) {
-			space(f, "a", health.Room{Left: 300, Size: 16384, Tight: true})
-			space(f, "b", health.Room{Left: 299, Size: 16384, Tight: true})
+			space(f, "a", health.LowSpace{Left: 300, Size: 16384, Tight: true})
+			space(f, "b", health.LowSpace{Left: 299, Size: 16384, Tight: true})
 			f.keepFor(10 * time.Minute)
 			f.want("critical state_full: the state database of member a")
 		},
 		"a tight state database comes before a smaller one": func(f *fixture) {
-			space(f, "b", health.Room{Left: 300, Size: 16384, Tight: true})
-			space(f, "c", health.Room{Left: 200, Size: 4096})
+			space(f, "b", health.LowSpace{Left: 300, Size: 16384, Tight: true})
+			space(f, "c", health.LowSpace{Left: 200, Size: 4096})
 			f.want("* state_full: the state database of member b")
 		},
 		"only the fullest state database": func(f *fixture) {
-			space(f, "b", health.Room{Left: 900, Size: 16384})
-			space(f, "c", health.Room{Left: 800, Size: 16384})
+			space(f, "b", health.LowSpace{Left: 900, Size: 16384})
+			space(f, "c", health.LowSpace{Left: 800, Size: 16384})
 			f.want("warning state_full: the state database of member c is nearly full: 800 MiB are left*" +
 				"echo chain-state-db-size-mb = 20480) | roundtable config set --overlay - --wait")
 		},
@@ -396,24 +398,24 @@ func TestWatchdogAlerts(t *testing.T) {
 			h := nodehistory.Report{Folder: "/data/snapshots", History: nodehistory.History{
 				Kinds: nodehistory.StateHistory | nodehistory.Traces, Fit: nodehistory.Range{From: 10, To: 117},
 			}}
-			watch(f, health.Watch{History: h}, "b")
+			watch(f, health.WatchdogReport{History: h}, "b")
 			f.want("warning snapshot_needed: the node of member b*state history and traces*from 10 to 117*/data/snapshots")
 			h.Rejected = true
-			watch(f, health.Watch{History: h}, "b")
+			watch(f, health.WatchdogReport{History: h}, "b")
 			f.want("warning snapshot_needed: *spring-util")
-			watch(f, health.Watch{History: nodehistory.Report{History: h.History}}, "b")
+			watch(f, health.WatchdogReport{History: nodehistory.Report{History: h.History}}, "b")
 			f.want()
 		},
 		"data set aside": func(f *fixture) {
-			watch(f, health.Watch{Kept: health.Kept{Folders: 1, Dir: "/aside/7", What: "state history", MiB: 900}}, "b")
+			watch(f, health.WatchdogReport{Kept: health.RetainedData{Folders: 1, Dir: "/aside/7", What: "state history", MiB: 900}}, "b")
 			f.want("warning data_set_aside: member b has set aside state history*900 MiB in /aside/7")
-			blocks := health.Watch{Kept: health.Kept{Folders: 1, Dir: "/aside/7", What: "blocks", MiB: 9}}
+			blocks := health.WatchdogReport{Kept: health.RetainedData{Folders: 1, Dir: "/aside/7", What: "blocks", MiB: 9}}
 			watch(f, blocks, "b")
 			f.want("info data_set_aside")
 			blocks.History.Kinds = nodehistory.Traces
 			watch(f, blocks, "b")
 			f.want("warning data_set_aside")
-			watch(f, health.Watch{}, "b")
+			watch(f, health.WatchdogReport{}, "b")
 			f.want()
 		},
 	})

@@ -28,7 +28,7 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 		if w.Stranded && s.runsOnOurChain(id) && !p.Report.Forked {
 			s.addStranded(alerts, id)
 		}
-		if w.Behind > 0 && !s.State.StandsStill(id, s.Now.UnixMilli()) {
+		if w.Behind > 0 && !s.State.IsStoppedOrPaused(id, s.Now.UnixMilli()) {
 			s.addNodeWithoutBlocks(alerts, id, w)
 		}
 		for _, r := range w.Rooms {
@@ -46,7 +46,7 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 	}
 }
 
-func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.Watch) {
+func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.WatchdogReport) {
 	d := alerts.Add(wire.AlertNodeWithoutBlocks, "the node of member %s has received no block for %s",
 		id, secondsText(w.Behind)).Detail(" although the chain is advancing").Member(id).SinceAbout(s.secondsAgo(w.Behind))
 	if w.Tried > 0 {
@@ -78,7 +78,7 @@ func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 
 // fullestState returns the fullest of the state databases that are running out of space. advise adds the remedy to an
 // alert, suggesting a size that suits all affected members.
-func (s *Snapshot) fullestState() (member string, fullest health.Room, advise func(*Draft)) {
+func (s *Snapshot) fullestState() (member string, fullest health.LowSpace, advise func(*Draft)) {
 	var limit uint64
 	var inArgs []string
 	for _, id := range s.State.MemberIDs() {
@@ -103,7 +103,7 @@ func (s *Snapshot) fullestState() (member string, fullest health.Room, advise fu
 }
 
 // urgency ranks a member's lack of space. A tight holder ranks above other tight members, since only it is critical.
-func (s *Snapshot) urgency(id string, r health.Room) int {
+func (s *Snapshot) urgency(id string, r health.LowSpace) int {
 	switch {
 	case r.Exhausted:
 		return 3
@@ -129,7 +129,7 @@ func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 	}
 }
 
-func fullnessText(r health.Room) string {
+func fullnessText(r health.LowSpace) string {
 	if r.Exhausted {
 		return "is full"
 	}
@@ -141,7 +141,7 @@ func fullnessText(r health.Room) string {
 
 // describeSpace completes an alert about a disk or a state database. While the lease is held, the alert is critical
 // only if space is tight on the holder, which means that the watchdog found no standby to hand off to.
-func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
+func (s *Snapshot) describeSpace(d *Draft, id string, r health.LowSpace) *Draft {
 	if r.Exhausted {
 		producing := s.Held() || s.signedWithoutQuorum()
 		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(producing)

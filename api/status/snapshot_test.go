@@ -83,7 +83,7 @@ func TestSigningKeys(t *testing.T) {
 	next := func(state health.KeyState) health.SigningKey {
 		return health.SigningKey{ID: "new", State: state, Wanted: pending}
 	}
-	has := func(unmet health.Stages, keys ...health.SigningKey) health.Signing {
+	has := func(unmet health.KeyStages, keys ...health.SigningKey) health.Signing {
 		return health.Signing{Known: true, Unmet: unmet, Keys: keys}
 	}
 	ready, missing := has(0, next(health.KeyReady), old), has(pending, old, next(health.KeyMissing))

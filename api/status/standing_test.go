@@ -196,7 +196,7 @@ func TestNoAdviceAboutPortsJustAfterAnotherMembersStart(t *testing.T) {
 			f.member(id, func(m *fsm.Member) { m.Started = now.Add(-time.Hour).UnixMilli() })
 		}
 		f.member("c", func(m *fsm.Member) { m.Started = now.Add(-started).UnixMilli() })
-		f.report(func(r *health.Report) { r.Reach = &health.Reach{Unreached: []string{"c"}} }, "b")
+		f.report(func(r *health.Report) { r.Reach = &health.Connectivity{Unreached: []string{"c"}} }, "b")
 		if got := f.StopRisk("a"); !strings.Contains(got, want) {
 			t.Errorf("%s after the start: got %q, want %q", started, got, want)
 		}

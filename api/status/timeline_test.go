@@ -31,7 +31,7 @@ func (f *fixture) ended(second int, start fsm.StartOperation, outcome fsm.Outcom
 	o, _ := f.State.Operation(f.State.Index)
 	var end fsm.Command = fsm.CancelOperation{ID: o.ID, Reason: "why"}
 	if outcome != fsm.Canceled {
-		end = fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.Number(), Outcome: outcome, Reason: "why"}
+		end = fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.StepNumber(), Outcome: outcome, Reason: "why"}
 	}
 	f.at(second+1, end)
 	return strconv.FormatUint(o.ID, 10)

@@ -89,7 +89,7 @@ func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 	}
 	for counted := 0; counted < tallyBatchSize && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
 		first := t.count.Next
-		if !s.Round.Lacks(first) {
+		if !s.Round.IsUncounted(first) {
 			continue
 		}
 		switch w, ours := countOurSlots(s, first, c.owner, c.signed); {
@@ -124,7 +124,7 @@ func (t *tally) recount(c localChain) {
 // prune drops all windows once they have been in the state for tallyRetention, and otherwise keeps a day's worth.
 func (t *tally) prune(s *fsm.State, now time.Time) {
 	list := t.count.Windows
-	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.Lacks(w.First) }) {
+	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.IsUncounted(w.First) }) {
 		t.lastMissing = now
 	}
 	switch excess := len(list) - tallySlots/chain.WindowSlots; {

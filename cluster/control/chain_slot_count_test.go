@@ -41,12 +41,12 @@ func TestPlanGap(t *testing.T) {
 	owner := func(chain.Slot) (string, bool) { return "bp", true }
 	for name, tc := range map[string]struct {
 		now, remembered chain.Slot
-		want            fsm.Gap
+		want            fsm.UncountedSlots
 	}{
 		"counting keeps up":       {now: 136},
 		"a short outage":          {now: 400},
-		"a long outage":           {now: 1204, want: fsm.Gap{First: 120, Last: 815}},
-		"the node has few blocks": {now: 400, remembered: 245, want: fsm.Gap{First: 120, Last: 251}},
+		"a long outage":           {now: 1204, want: fsm.UncountedSlots{First: 120, Last: 815}},
+		"the node has few blocks": {now: 400, remembered: 245, want: fsm.UncountedSlots{First: 120, Last: 251}},
 	} {
 		signed := func(first, _ chain.Slot) (int, bool) { return 0, first >= tc.remembered }
 		next, _ := planWindow(s, tc.now, owner, signed)

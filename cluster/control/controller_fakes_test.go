@@ -52,14 +52,14 @@ func (g *signer) Permit(epoch uint64, first, last chain.Slot) {
 	g.changed = make(chan struct{})
 }
 
-func (g *signer) Close(epoch uint64) Record {
+func (g *signer) Close(epoch uint64) SignedSlot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.view.Closed = max(g.view.Closed, epoch)
 	if g.view.Signed.Epoch == epoch {
 		return g.view.Signed
 	}
-	return Record{}
+	return SignedSlot{}
 }
 
 func (g *signer) Seal(reason string) {
@@ -100,7 +100,7 @@ func (g *signer) sign(slot chain.Slot) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.view.Signed = Record{Epoch: g.epoch, Block: blockOf(slot)}
+	g.view.Signed = SignedSlot{Epoch: g.epoch, Block: blockOf(slot)}
 	g.view.Given = slot
 	g.given = append(g.given, slot)
 	return true

@@ -41,6 +41,8 @@ func (t *heartbeats) slowest() (name string, ago time.Duration) {
 	return name, ago
 }
 
-// Slowest returns the controller with the oldest heartbeat and its age; "" if none runs. A run takes a few seconds at
+// StalestController returns the controller with the oldest heartbeat and its age; "" if none runs. A run takes a few seconds at
 // most, so a much older heartbeat means that the controller hangs. Safe for concurrent use.
-func (m *Manager) Slowest() (controller string, silent time.Duration) { return m.heartbeats.slowest() }
+func (m *Manager) StalestController() (controller string, silent time.Duration) {
+	return m.heartbeats.slowest()
+}

@@ -35,22 +35,22 @@ func TestHungControllerIsDetected(t *testing.T) {
 			m.Loop(ctx, s)
 		}()
 		time.Sleep(resync / 2)
-		if name, silent := m.Slowest(); name != "stuck" || silent > resync {
+		if name, silent := m.StalestController(); name != "stuck" || silent > resync {
 			t.Errorf("after its first turn: %q has been silent for %v", name, silent)
 		}
 		time.Sleep(time.Minute)
-		if name, silent := m.Slowest(); name != "stuck" || silent < 50*time.Second {
+		if name, silent := m.StalestController(); name != "stuck" || silent < 50*time.Second {
 			t.Errorf("it hangs for a minute: %q has been silent for %v", name, silent)
 		}
 		close(s.free)
 		time.Sleep(time.Minute)
-		if name, silent := m.Slowest(); name != "stuck" || silent > resync {
+		if name, silent := m.StalestController(); name != "stuck" || silent > resync {
 			t.Errorf("it goes on: %q has been silent for %v", name, silent)
 		}
 		cancel()
 		<-ended
 		time.Sleep(time.Minute)
-		if name, _ := m.Slowest(); name != "" {
+		if name, _ := m.StalestController(); name != "" {
 			t.Errorf("%q is still waited for after its end", name)
 		}
 	})
@@ -66,7 +66,7 @@ func TestOneOfTwoControllersWithOneNameHangs(t *testing.T) {
 		running.Go(func() { m.Loop(ctx, nodeHangs) })
 		running.Go(func() { m.Loop(ctx, well) })
 		time.Sleep(time.Minute)
-		if _, silent := m.Slowest(); silent < 50*time.Second {
+		if _, silent := m.StalestController(); silent < 50*time.Second {
 			t.Errorf("one hangs for a minute: the slowest has been silent for %v", silent)
 		}
 		close(nodeHangs.free)
@@ -90,7 +90,7 @@ func TestALongWaitIsNoHang(t *testing.T) {
 		m := newManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		go m.Loop(t.Context(), hourlyController{})
 		time.Sleep(time.Minute)
-		if name, silent := m.Slowest(); silent > resync {
+		if name, silent := m.StalestController(); silent > resync {
 			t.Errorf("got %v of silence from %q, want at most %v", silent, name, resync)
 		}
 	})

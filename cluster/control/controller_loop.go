@@ -63,7 +63,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		} else {
 			pause := RetryWait
 			shouldLog := true
-			if Refused(err) {
+			if OnlyRefusals(err) {
 				pause = backoff.Delay(RetryWait, resync, refusals)
 				shouldLog = refusals == maxQuietRefusals
 				refusals = min(refusals+1, maxQuietRefusals+1)
@@ -110,10 +110,10 @@ func Propose(ctx context.Context, cl Cluster, c fsm.Command, key string) error {
 	return err
 }
 
-// Refused reports whether all errors in err are refusals by the state machine.
-func Refused(err error) bool {
+// OnlyRefusals reports whether all errors in err are refusals by the state machine.
+func OnlyRefusals(err error) bool {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok { // errors.As would find only the first one
-		return !slices.ContainsFunc(joined.Unwrap(), func(e error) bool { return !Refused(e) })
+		return !slices.ContainsFunc(joined.Unwrap(), func(e error) bool { return !OnlyRefusals(e) })
 	}
 	_, ok := errors.AsType[*fsm.Refusal](err)
 	return ok

@@ -47,7 +47,7 @@ func TestRefused(t *testing.T) {
 		{errors.Join(fsm.ErrEnded, fsm.ErrStep), true},
 		{errors.Join(fsm.ErrEnded, lost), false}, // the other error must not be hidden
 	} {
-		if got := Refused(c.err); got != c.want {
+		if got := OnlyRefusals(c.err); got != c.want {
 			t.Errorf("Refused(%v) = %v", c.err, got)
 		}
 	}

@@ -23,7 +23,7 @@ func TestStepAsideReleasesTheLeaseWhenItsTimeIsUp(t *testing.T) {
 	c.SetCluster(cancelableGroup{c.group})
 	ctx, cancel := context.WithTimeout(t.Context(), reportPropagationDelay/4)
 	defer cancel()
-	err := c.StepAside(ctx)
+	err := c.GiveUpLease(ctx)
 	if l := c.group.State.Lease; !l.Released {
 		t.Errorf("got the lease %+v and the error %v, want a released lease", l, err)
 	}

@@ -18,7 +18,7 @@ func restores(at chain.Slot, member string, auto bool) []fsm.Operation {
 
 // snapshots returns an operation in which a member's nodeos writes a chain snapshot.
 func snapshots(member string) []fsm.Operation {
-	step := fsm.Step{Name: fsm.StepSnapshot, Assignee: member, Parts: []fsm.Part{{Member: member, Incarnation: incB}}}
+	step := fsm.Step{Name: fsm.StepSnapshot, Assignee: member, Assignments: []fsm.Assignment{{Member: member, Incarnation: incB}}}
 	return []fsm.Operation{{ID: 9, Kind: fsm.KindBackup, Outcome: fsm.Running, Task: &fsm.Task{Member: member, Copies: fsm.CopiesSnapshot}, Steps: []fsm.Step{step}}}
 }
 
@@ -51,7 +51,7 @@ func TestPlanLease(t *testing.T) {
 		{"whose node is to get other data comes late", func(c change) {
 			c.in.now = 104
 			o := restores(90, "b", false)
-			o[0].Outcome, o[0].Steps = fsm.Running, []fsm.Step{{Name: fsm.StepFetch, Assignee: "b", Parts: []fsm.Part{{Member: "b", Incarnation: incB}}}}
+			o[0].Outcome, o[0].Steps = fsm.Running, []fsm.Step{{Name: fsm.StepFetch, Assignee: "b", Assignments: []fsm.Assignment{{Member: "b", Incarnation: incB}}}}
 			c.s.Operations = o
 		}, "c", 105, "failover"},
 		{"who stands still for a snapshot comes late", func(c change) {
@@ -401,12 +401,12 @@ func TestPlanWindow(t *testing.T) {
 
 func TestLastPossiblySigned(t *testing.T) {
 	l := fsm.Lease{Epoch: 3, First: 100, Last: 110}
-	rec := func(epoch uint64, slot chain.Slot) Record {
-		return Record{Epoch: epoch, Block: chain.Block{Slot: slot, Num: 7}}
+	rec := func(epoch uint64, slot chain.Slot) SignedSlot {
+		return SignedSlot{Epoch: epoch, Block: chain.Block{Slot: slot, Num: 7}}
 	}
 	for _, c := range []struct {
 		name string
-		rec  Record
+		rec  SignedSlot
 		now  chain.Slot
 		want chain.Slot
 		num  uint32
@@ -414,7 +414,7 @@ func TestLastPossiblySigned(t *testing.T) {
 		{"in production: what was signed ahead of time", rec(3, 104), 103, 104, 7},
 		{"slots that are over go to nobody", rec(3, 104), 108, 107, 7},
 		{"the whole range is over", rec(3, 104), 200, 110, 7},
-		{"nothing signed yet", Record{Epoch: 3}, 98, 99, 0},
+		{"nothing signed yet", SignedSlot{Epoch: 3}, 98, 99, 0},
 		{"nothing signed in this epoch", rec(2, 90), 105, 104, 0},
 	} {
 		signed, block := lastPossiblySigned(l, c.rec, c.now)

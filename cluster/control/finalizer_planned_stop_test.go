@@ -72,7 +72,7 @@ func TestPassKey(t *testing.T) {
 			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
 		}, active: "key-c"},
 		{name: "our key has just been accepted", setup: func(e *finalizerCluster, _ *policyChain) { e.node.view.Votes.Key = "key-b" },
-			sent: []string{"key-b"}, active: "key-b", min: time.Second, max: PassKeyTime},
+			sent: []string{"key-b"}, active: "key-b", min: time.Second, max: MoveFinalizerKeyTime},
 		{name: "past an unregistered key", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.registered = []string{"key-a", "key-c"}
 		}, sent: []string{"key-b", "key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
@@ -104,7 +104,7 @@ func TestPassKey(t *testing.T) {
 		}, active: "key-a"},
 		{name: "the policy never changes", setup: func(_ *finalizerCluster, p *policyChain) {
 			p.each = func(time.Duration) { p.accepted = time.Time{} }
-		}, sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", min: PassKeyTime, max: PassKeyTime},
+		}, sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", min: MoveFinalizerKeyTime, max: MoveFinalizerKeyTime},
 		{name: "from a member that is to be removed", from: "c", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
 		}, sent: []string{"key-a"}, active: "key-a", min: switched, max: 5 * time.Second},
@@ -124,7 +124,7 @@ func TestPassKey(t *testing.T) {
 				if c.from == "" {
 					c.from = "a"
 				}
-				e.PassKey(t.Context(), c.from)
+				e.MoveFinalizerKey(t.Context(), c.from)
 				took, v := time.Since(p.began), e.node.view.Votes
 				if !slices.Equal(e.contract.sent, c.sent) || v.Key != c.active || v.Next != "" || took < c.min || took > c.max {
 					t.Errorf("after %s: sent %q, votes %+v", took, e.contract.sent, v)
@@ -150,7 +150,7 @@ func TestAnUnexplainedPauseIsNotHistory(t *testing.T) {
 	}
 	sameLines(t, g)
 	peers["a"] = health.Peer{Alive: true, Report: m.report(s)}
-	if text, _ := planFinalityAlarm(s, peers); text != "" || m.Withheld() == "" {
-		t.Errorf("alarm %q, withheld %q", text, m.Withheld())
+	if text, _ := planFinalityAlarm(s, peers); text != "" || m.SelfPauseReason() == "" {
+		t.Errorf("alarm %q, withheld %q", text, m.SelfPauseReason())
 	}
 }

@@ -11,7 +11,7 @@ func TestAHandoffSparesABackup(t *testing.T) {
 	now := peers["b"].Seen
 	s.Operations = []fsm.Operation{{
 		ID: 9, Kind: fsm.KindBackup, Outcome: fsm.Running, Task: &fsm.Task{Member: "b"},
-		Steps: []fsm.Step{{Name: fsm.StepStore, Parts: []fsm.Part{{Member: "b"}}}},
+		Steps: []fsm.Step{{Name: fsm.StepStore, Assignments: []fsm.Assignment{{Member: "b"}}}},
 	}}
 	s.Past = []fsm.Lease{{Holder: "c", First: 1, Last: 47}}
 	s.Round.Windows = []fsm.Window{{Producer: "bp", First: 36, Missed: 1, Slots: "sssssssssssm"}}

@@ -95,12 +95,12 @@ func HandoffBlocker(s *fsm.State, to string) string {
 			return fmt.Sprintf("%s %d", o.Kind, o.ID)
 		}
 	}
-	if t := s.Standstill; t.Member == to && t.Halted && t.Active(time.Now().UnixMilli()) {
+	if t := s.SnapshotPause; t.Member == to && t.Long && t.Active(time.Now().UnixMilli()) {
 		return "the chain snapshot of " + to
 	}
-	o, busy := s.Working(to)
+	o, busy := s.OperationStopping(to)
 	if !busy {
-		o, busy = s.Halted(to)
+		o, busy = s.OperationPausing(to)
 	}
 	if !busy {
 		return ""

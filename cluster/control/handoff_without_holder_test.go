@@ -39,7 +39,7 @@ func TestHandoffWithoutAHolder(t *testing.T) {
 		}},
 		{name: "another node produces", failure: "another node produces", change: func(s *fsm.State, peers map[string]health.Peer) {
 			p := peers["b"]
-			p.Report.Foreign = &health.Foreign{Producer: "bp", Since: 103, Slot: 103, Until: 200}
+			p.Report.Foreign = &health.ForeignBlock{Producer: "bp", Since: 103, Slot: 103, Until: 200}
 			peers["b"] = p
 		}},
 	} {
@@ -71,7 +71,7 @@ func TestPlannedHandoffWithoutAHolder(t *testing.T) {
 	s, peers := strandedWorld()
 	s.Handoffs = map[string]fsm.PlannedHandoff{"h": {To: "c", When: "safe", At: testNow.UnixMilli()}}
 	fire, ok := planScheduledHandoff(s, peers, "h", testNow, testNow)
-	if !ok || fire.Start == nil || !fire.Start.Vacant || fsm.Needs(fire) != 6 {
+	if !ok || fire.Start == nil || !fire.Start.Vacant || fsm.MinVersionOf(fire) != 6 {
 		t.Errorf("got %+v, %v; want true and a vacant start that needs entry version 6", fire, ok)
 	}
 }

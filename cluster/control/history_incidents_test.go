@@ -231,15 +231,15 @@ func TestMarks(t *testing.T) {
 	m.slot = 200
 	m.Manager.node = everySecondBlock{m.node}
 	m.node.view.Head = blockOf(104)
-	if got := m.Marks(96); got != "....smsms.s." {
+	if got := m.SlotResults(96); got != "....smsms.s." {
 		t.Errorf("a slot without a later block: %q", got)
 	}
 	m.node.view.Head = blockOf(200)
-	if got := m.Marks(96); got != "....smsmsmsm" {
+	if got := m.SlotResults(96); got != "....smsmsmsm" {
 		t.Errorf("%q", got)
 	}
 	m.Manager.node = nil
-	if got := m.Marks(96); got != "............" {
+	if got := m.SlotResults(96); got != "............" {
 		t.Errorf("a witness: %q", got)
 	}
 }

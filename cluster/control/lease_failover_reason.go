@@ -47,7 +47,7 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 
 // endedAtFork reports whether the holder released its lease during the last step of a hard fork, which it then passed.
 func endedAtFork(s *fsm.State) bool {
-	fork, ok := hardfork.Passed(s.Remembered())
+	fork, ok := hardfork.Passed(s.KnownOperations())
 	if !ok || !slices.Contains(fork.Roll.Done, s.Lease.Holder) {
 		return false
 	}
@@ -55,7 +55,7 @@ func endedAtFork(s *fsm.State) bool {
 	if i < 0 {
 		return false
 	}
-	part, _ := fork.Steps[i].Part(s.Lease.Holder)
+	part, _ := fork.Steps[i].AssignmentOf(s.Lease.Holder)
 	return slices.ContainsFunc(s.History, func(e fsm.Event) bool {
 		isRelease := e.Kind == "lease.released" && e.Details().Epoch == s.Lease.Epoch
 		return isRelease && e.At >= fork.Steps[i].Since && e.At <= part.Ended

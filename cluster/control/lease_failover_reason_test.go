@@ -61,7 +61,7 @@ func TestAReleaseAtAHardForkIsNoFailover(t *testing.T) {
 		s.Operations = append(s.Operations, fsm.Operation{
 			ID: 50, Kind: fsm.KindUpgrade, Outcome: fsm.Done,
 			Roll:  &fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", HardFork: true}, Done: c.done},
-			Steps: []fsm.Step{{Name: fsm.StepFork, Since: 100, Parts: []fsm.Part{{Member: holder, Ended: 200}}}},
+			Steps: []fsm.Step{{Name: fsm.StepFork, Since: 100, Assignments: []fsm.Assignment{{Member: holder, Ended: 200}}}},
 		})
 		text, got := grantReason(leaseInput{state: s, peers: peers, now: 105, at: testNow}, "b")
 		if got.Cause != c.want {

@@ -68,8 +68,8 @@ func TestForked(t *testing.T) {
 		"only nodeos says so":        {NodeView{Head: s.Final, ForkedAt: testNow}, false},
 	} {
 		m := newManager(Config{Now: func() time.Time { return testNow }})
-		m.Saw(other, "us") // replaced by the next one
-		m.Saw(c.node.Head, "us")
+		m.NoteChainBlock(other, "us") // replaced by the next one
+		m.NoteChainBlock(c.node.Head, "us")
 		if m.forked(s, c.node) != c.forked {
 			t.Errorf("%s: want forked to be %v", name, c.forked)
 		}

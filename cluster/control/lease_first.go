@@ -98,7 +98,7 @@ func planFirstYield(in leaseInput) (fsm.Yield, bool) {
 		return fsm.Yield{}, false
 	}
 	yield := fsm.Yield{From: in.now, BeforeEpoch: s.Lease.Epoch + 1}
-	if s.EntryVersion() < fsm.Needs(yield) {
+	if s.EntryVersion() < fsm.MinVersionOf(yield) {
 		yield.BeforeEpoch = 0 // at worst, a takeover in the same instant has to be repeated
 	}
 	if _, seen := foreignBlock(s, in.peers, in.now); seen && neverSigned(s, in.peers) {

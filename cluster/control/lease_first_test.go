@@ -42,7 +42,9 @@ func (c firstLease) heads(num uint32, ids ...string) {
 
 // seeOtherNode lets "c" report a block of ours in slot 83.
 func (c firstLease) seeOtherNode() {
-	c.change("c", func(r *health.Report) { r.Foreign = &health.Foreign{Producer: "us", Num: 40, Slot: 83, Until: 123} })
+	c.change("c", func(r *health.Report) {
+		r.Foreign = &health.ForeignBlock{Producer: "us", Num: 40, Slot: 83, Until: 123}
+	})
 }
 
 // lead runs the leader once, and returns what it did.
@@ -87,7 +89,7 @@ func TestOnlyAClusterThatBeginsItsChainStartsByItself(t *testing.T) {
 			a.EntryVersion = 12
 			c.group.State.Members["a"] = a
 			c.group.Before = func(command fsm.Command) error {
-				if fsm.Needs(command) > a.EntryVersion {
+				if fsm.MinVersionOf(command) > a.EntryVersion {
 					return fsm.ErrNotYet
 				}
 				return nil
@@ -176,7 +178,7 @@ func TestALeaseWithoutABlockIsNoProduction(t *testing.T) {
 func TestANewClusterReportsABlockThatIsOlderThanARound(t *testing.T) {
 	c := newFirstLease(t)
 	c.node.view.Schedule = threeProducers
-	c.Saw(blockOf(83), "us")
+	c.NoteChainBlock(blockOf(83), "us")
 	c.slot = 500
 	f := c.report(c.group.State).Foreign
 	c.change("b", func(r *health.Report) { r.Foreign = f })

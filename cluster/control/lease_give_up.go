@@ -89,7 +89,7 @@ func refuseLostBlocks(s *fsm.State, peers map[string]health.Peer, to string, now
 	if hasBetterSource(s, peers, to) {
 		advice = "another member's node has newer blocks: choose that member, or wait until this node has them"
 	}
-	return Refuse(fsm.ErrHandoff, Explain(to, reason), advice)
+	return Refuse(fsm.ErrHandoff, ExplainUnfit(to, reason), advice)
 }
 
 // giveUp is an operator's consent to lose blocks. The zero value gives up none.
@@ -115,7 +115,7 @@ func giveUpCandidate(in leaseInput) (id, reason string) {
 			return c.ID, ""
 		}
 	}
-	return "", cmp.Or(Reasons(list), "no candidate has the newest blocks that are left")
+	return "", cmp.Or(UnfitReasons(list), "no candidate has the newest blocks that are left")
 }
 
 // planGiveUp returns the grant for a request that gives up blocks, or why it is refused.
@@ -170,7 +170,7 @@ func (m *Manager) HandoffGivingUp(ctx context.Context, to string, block uint32, 
 	if err != nil {
 		return 0, err
 	}
-	if o, working := in.state.Working(to); working {
+	if o, working := in.state.OperationStopping(to); working {
 		return o.ID, Propose(ctx, m.cluster, *grant, "")
 	}
 	_, parent := handoffInProgress(in.state)
@@ -182,7 +182,7 @@ func (m *Manager) HandoffGivingUp(ctx context.Context, to string, block uint32, 
 	}
 	deadline := m.now().Add(startTimeout).UnixMilli()
 	err = Propose(ctx, m.cluster, fsm.GrantHandoff{Grant: *grant, Operation: id, Deadline: deadline}, "")
-	if Refused(err) {
+	if OnlyRefusals(err) {
 		m.cancelUngranted(ctx, id)
 	}
 	return id, err

@@ -62,7 +62,7 @@ func TestOnlyTheNamedBlockIsGivenUp(t *testing.T) {
 	const granted = "error <nil>, holder b, final block 0"
 	final := blockOf(102).Num
 	restoring := func(c *scene) {
-		step := fsm.Step{Name: fsm.StepReplace, Assignee: "b", Parts: []fsm.Part{{Member: "b", Incarnation: incB}}}
+		step := fsm.Step{Name: fsm.StepReplace, Assignee: "b", Assignments: []fsm.Assignment{{Member: "b", Incarnation: incB}}}
 		c.s.Operations = restores(120, "b", false)
 		c.s.Operations[0].Outcome = fsm.Running
 		c.s.Operations[0].Steps = []fsm.Step{step}

@@ -60,25 +60,25 @@ func leaseOutcome(c *scene) string {
 
 func TestNoRestoreGivesUpFinalBlocks(t *testing.T) {
 	const heldBack = "behind our last final block"
-	restore := func(outcome fsm.Outcome, step string, part fsm.Part) func(*scene) {
+	restore := func(outcome fsm.Outcome, step string, part fsm.Assignment) func(*scene) {
 		return func(c *scene) {
 			part.Member = "c"
 			c.s.Operations = restores(150, "c", false)
 			c.s.Operations[0].Outcome = outcome
-			c.s.Operations[0].Steps = []fsm.Step{{Name: step, Parts: []fsm.Part{part}}}
+			c.s.Operations[0].Steps = []fsm.Step{{Name: step, Assignments: []fsm.Assignment{part}}}
 		}
 	}
-	answers := fsm.Part{Percent: 50}
+	answers := fsm.Assignment{Percent: 50}
 	checking := restore(fsm.Running, fsm.StepReplace, answers)
 	rows[string]{
-		"asked for":             {restore(fsm.Running, fsm.StepValidate, fsm.Part{}), heldBack},
-		"fetched":               {restore(fsm.Running, fsm.StepFetch, fsm.Part{Percent: 100, Ended: 1}), heldBack},
-		"not yet replaced":      {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 10}), heldBack},
+		"asked for":             {restore(fsm.Running, fsm.StepValidate, fsm.Assignment{}), heldBack},
+		"fetched":               {restore(fsm.Running, fsm.StepFetch, fsm.Assignment{Percent: 100, Ended: 1}), heldBack},
+		"not yet replaced":      {restore(fsm.Running, fsm.StepReplace, fsm.Assignment{Percent: 10}), heldBack},
 		"its node is checked":   {checking, heldBack},
 		"being canceled":        {all(checking, func(c *scene) { c.s.Operations[0].Task.Cancel = true }), heldBack},
-		"its check has failed":  {restore(fsm.Running, fsm.StepReplace, fsm.Part{Percent: 50, Ended: 1, Fault: "no"}), heldBack},
-		"done":                  {restore(fsm.Done, fsm.StepReplace, fsm.Part{Percent: 100, Ended: 1}), heldBack},
-		"failed before a fetch": {restore(fsm.Failed, fsm.StepFetch, fsm.Part{}), heldBack},
+		"its check has failed":  {restore(fsm.Running, fsm.StepReplace, fsm.Assignment{Percent: 50, Ended: 1, Fault: "no"}), heldBack},
+		"done":                  {restore(fsm.Done, fsm.StepReplace, fsm.Assignment{Percent: 100, Ended: 1}), heldBack},
+		"failed before a fetch": {restore(fsm.Failed, fsm.StepFetch, fsm.Assignment{}), heldBack},
 		"failed":                {restore(fsm.Failed, fsm.StepReplace, answers), heldBack},
 		"canceled":              {restore(fsm.Canceled, fsm.StepReplace, answers), heldBack},
 		"expired":               {restore(fsm.Expired, fsm.StepReplace, answers), heldBack},
@@ -213,7 +213,7 @@ func TestAVacancyIsExplained(t *testing.T) {
 
 func TestExplainJoinsAMemberAndItsReason(t *testing.T) {
 	for reason, want := range map[string]string{"is dead": "b is dead", "its node is down": "b: its node is down"} {
-		if got := Explain("b", reason); got != want {
+		if got := ExplainUnfit("b", reason); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -143,7 +143,7 @@ func (c *cutOffLeader) holderJustFailed(s *fsm.State, now time.Time) bool {
 // includes the limited wait for nodes that are starting, which every new leader would begin again.
 func waitsOnPurpose(s *fsm.State, peers map[string]health.Peer, d *leaseDecision, now time.Time) bool {
 	slot := slotAt(now)
-	if isYielded(s, slot) || Elsewhere(s, peers, slot) != "" || recoveryWaitReason(s, slot) != "" {
+	if isYielded(s, slot) || ExplainOutsideProducer(s, peers, slot) != "" || recoveryWaitReason(s, slot) != "" {
 		return true
 	}
 	return d != nil && d.coldStart && unrecordedBlocksReason(s, peers, BestHead(s, peers)) == ""

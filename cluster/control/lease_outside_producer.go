@@ -40,7 +40,7 @@ func roundSlots(schedule []string) chain.Slot {
 }
 
 // foreignReport describes the "foreign" blocks, signed for our producers outside this cluster; nil if there are none.
-func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
+func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.ForeignBlock {
 	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
 	if p := m.mismatchedBlock.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
@@ -59,7 +59,7 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	if m.slotNow() > until {
 		return nil
 	}
-	return &health.Foreign{Producer: b.producer, Since: since, Slot: b.block.Slot, Num: b.block.Num, Until: until, Proved: proved}
+	return &health.ForeignBlock{Producer: b.producer, Since: since, Slot: b.block.Slot, Num: b.block.Num, Until: until, Proved: proved}
 }
 
 // foreignUnknownReason returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or
@@ -111,9 +111,9 @@ func hasNoOutsidePeers(s *fsm.State, n NodeView) bool {
 	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, isConnected)
 }
 
-// Elsewhere returns a message if the account produces outside this cluster: since when, and what to do. It returns ""
+// ExplainOutsideProducer returns a message if the account produces outside this cluster: since when, and what to do. It returns ""
 // if no member sees such blocks.
-func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
+func ExplainOutsideProducer(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	f, ok := foreignBlock(s, peers, now)
 	if !ok {
 		return ""
@@ -128,13 +128,13 @@ func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) strin
 }
 
 // SignedElsewhere returns the block that Elsewhere describes, if any.
-func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (health.Foreign, bool) {
+func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (health.ForeignBlock, bool) {
 	return foreignBlock(s, peers, now)
 }
 
 // foreignBlock returns the newest reported block by our producers that no node of this cluster can have signed. It
 // checks reports against s, since a lagging member may not have applied the lease that covers a block.
-func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (newest health.Foreign, ok bool) {
+func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (newest health.ForeignBlock, ok bool) {
 	for _, id := range s.MemberIDs() {
 		r := peers[id].Report
 		f := r.Foreign

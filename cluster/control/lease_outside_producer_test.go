@@ -25,39 +25,39 @@ var threeProducers = []string{"us", "x", "y"}
 // TestNobodyIsGrantedWhatAnotherNodeSigns: one member's evidence is enough. It expires a whole round after the newest
 // block, and an operator can override it.
 func TestNobodyIsGrantedWhatAnotherNodeSigns(t *testing.T) {
-	told := health.Foreign{Producer: "us", Num: 77, Slot: 83, Since: 36, Until: 123}
+	told := health.ForeignBlock{Producer: "us", Num: 77, Slot: 83, Since: 36, Until: 123}
 	recovered := fsm.Lease{Epoch: 4, First: 70, Last: 80, Released: true}
 	for _, c := range []struct {
 		name     string
-		change   func(*fsm.State, *health.Foreign, *leaseInput)
+		change   func(*fsm.State, *health.ForeignBlock, *leaseInput)
 		grant    bool
 		takeOver bool
 	}{
 		{name: "a block of the last round"},
 		{name: "an operator says that the other node is stopped", takeOver: true, grant: true},
-		{name: "a whole round went by", change: func(_ *fsm.State, _ *health.Foreign, in *leaseInput) { in.now = 124 }, grant: true},
-		{name: "it is somebody else's", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Producer = "x" }, grant: true},
-		{name: "after a recovery", change: func(s *fsm.State, _ *health.Foreign, _ *leaseInput) { s.Lease = recovered }},
-		{name: "after a release", change: func(s *fsm.State, _ *health.Foreign, _ *leaseInput) {
+		{name: "a whole round went by", change: func(_ *fsm.State, _ *health.ForeignBlock, in *leaseInput) { in.now = 124 }, grant: true},
+		{name: "it is somebody else's", change: func(_ *fsm.State, f *health.ForeignBlock, _ *leaseInput) { f.Producer = "x" }, grant: true},
+		{name: "after a recovery", change: func(s *fsm.State, _ *health.ForeignBlock, _ *leaseInput) { s.Lease = recovered }},
+		{name: "after a release", change: func(s *fsm.State, _ *health.ForeignBlock, _ *leaseInput) {
 			s.Lease = fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 70, Last: 80, Released: true}
 		}},
-		{name: "the holder's range ended before it", change: func(s *fsm.State, _ *health.Foreign, _ *leaseInput) {
+		{name: "the holder's range ended before it", change: func(s *fsm.State, _ *health.ForeignBlock, _ *leaseInput) {
 			s.Lease = fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 70, Last: 82}
 		}},
-		{name: "a lease covers it: the member lags", change: func(s *fsm.State, _ *health.Foreign, _ *leaseInput) {
+		{name: "a lease covers it: the member lags", change: func(s *fsm.State, _ *health.ForeignBlock, _ *leaseInput) {
 			s.Lease = fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 70, Last: 83}
 		}, grant: true},
-		{name: "a lease covers it, and its holder signed another block", change: func(s *fsm.State, f *health.Foreign, _ *leaseInput) {
+		{name: "a lease covers it, and its holder signed another block", change: func(s *fsm.State, f *health.ForeignBlock, _ *leaseInput) {
 			s.Lease, f.Proved = fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 70, Last: 83}, true
 		}},
-		{name: "of an earlier lease", change: func(s *fsm.State, f *health.Foreign, _ *leaseInput) {
+		{name: "of an earlier lease", change: func(s *fsm.State, f *health.ForeignBlock, _ *leaseInput) {
 			s.Lease, f.Proved = fsm.Lease{Epoch: 5, Holder: "a", Incarnation: incA, First: 90, Last: 95}, true
 		}, grant: true},
-		{name: "the chain has 125 producers", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) {
+		{name: "the chain has 125 producers", change: func(_ *fsm.State, f *health.ForeignBlock, _ *leaseInput) {
 			f.Until = f.Slot + 125*chain.WindowSlots + countDelaySlots
 		}},
-		{name: "a report that would stop production for ever", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Until = 1 << 40 }, grant: true},
-		{name: "a block of the far future", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Slot, f.Until = 200, 240 }, grant: true},
+		{name: "a report that would stop production for ever", change: func(_ *fsm.State, f *health.ForeignBlock, _ *leaseInput) { f.Until = 1 << 40 }, grant: true},
+		{name: "a block of the far future", change: func(_ *fsm.State, f *health.ForeignBlock, _ *leaseInput) { f.Slot, f.Until = 200, 240 }, grant: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, peers := withOutsideProducer()
@@ -148,17 +148,17 @@ func TestReportOfAnOutsideProducer(t *testing.T) {
 	s.LastBlock = blockOf(47)
 	m := newMachine(t, newGroup(s, peers), "b", incB)
 	m.node.view.Schedule = threeProducers
-	m.Saw(chain.Block{Slot: 1, Num: 1}, "us") // the first block of a chain has no signer
-	m.Saw(blockOf(50), "x")
+	m.NoteChainBlock(chain.Block{Slot: 1, Num: 1}, "us") // the first block of a chain has no signer
+	m.NoteChainBlock(blockOf(50), "x")
 	m.slot = 50
 	if f := m.report(s).Foreign; f != nil {
 		t.Fatalf("a chain that we do not produce: %+v", f)
 	}
 	for slot := chain.Slot(72); slot <= 83; slot++ {
-		m.Saw(blockOf(slot), "us")
+		m.NoteChainBlock(blockOf(slot), "us")
 	}
 	m.slot = 90
-	if f := m.report(s).Foreign; f == nil || *f != (health.Foreign{Producer: "us", Num: 83, Slot: 83, Since: 72, Until: 123}) {
+	if f := m.report(s).Foreign; f == nil || *f != (health.ForeignBlock{Producer: "us", Num: 83, Slot: 83, Since: 72, Until: 123}) {
 		t.Fatalf("told %+v", f)
 	}
 	m.slot = 124
@@ -191,7 +191,7 @@ func TestTakeOver(t *testing.T) {
 			see := func() {
 				g.Report(func(id string, p *health.Peer) {
 					if id == "c" {
-						p.Report.Foreign = &health.Foreign{Producer: "us", Num: 77, Slot: 103, Until: 143}
+						p.Report.Foreign = &health.ForeignBlock{Producer: "us", Num: 77, Slot: 103, Until: 143}
 					}
 				})
 			}
@@ -227,17 +227,17 @@ func TestTwoBlocksOfOursInTheLog(t *testing.T) {
 		return b
 	}
 	logged := func(b chain.Block) chain.Block { b.ID = b.ID[8:24]; return b }
-	m.Heard(logged(blockOf(101)), "bp")
-	m.Heard(blockOf(101), "bp") // a repetition
-	m.Heard(other(101), "x")
+	m.NoteLoggedBlock(logged(blockOf(101)), "bp")
+	m.NoteLoggedBlock(blockOf(101), "bp") // a repetition
+	m.NoteLoggedBlock(other(101), "x")
 	m.reconcile(t, m.watch)
-	if m.Doubled() != 0 {
+	if m.DoubleSignCount() != 0 {
 		t.Fatal("one block for each slot is no alarm")
 	}
 	for slot := chain.Slot(101); slot <= 103; slot++ {
-		m.Heard(logged(blockOf(slot)), "bp")
-		m.Heard(other(slot), "bp")
-		m.Heard(other(slot), "bp")
+		m.NoteLoggedBlock(logged(blockOf(slot)), "bp")
+		m.NoteLoggedBlock(other(slot), "bp")
+		m.NoteLoggedBlock(other(slot), "bp")
 		m.reconcile(t, m.watch)
 	}
 	alarms := 0
@@ -246,7 +246,7 @@ func TestTwoBlocksOfOursInTheLog(t *testing.T) {
 			alarms++
 		}
 	}
-	if m.Doubled() != 0 || alarms != 1 || m.gate.View().Sealed != "" {
-		t.Errorf("doubled %d, alarms %d, sealed %q", m.Doubled(), alarms, m.gate.View().Sealed)
+	if m.DoubleSignCount() != 0 || alarms != 1 || m.gate.View().Sealed != "" {
+		t.Errorf("doubled %d, alarms %d, sealed %q", m.DoubleSignCount(), alarms, m.gate.View().Sealed)
 	}
 }

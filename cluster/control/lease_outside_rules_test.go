@@ -14,7 +14,7 @@ func TestWhichForeignBlockCounts(t *testing.T) {
 	rows[chain.Slot]{
 		"a reported one": {unchanged, 108},
 		"the newest one": {reports("c", func(r *health.Report) {
-			r.Foreign = &health.Foreign{Producer: "bp", Slot: 106, Until: 140}
+			r.Foreign = &health.ForeignBlock{Producer: "bp", Slot: 106, Until: 140}
 		}), 108},
 		"on our chain":               {onChain("c1c1"), 108},
 		"not on another chain":       {onChain("c2c2"), 0},
@@ -40,7 +40,7 @@ func TestAProofIsReportedForARound(t *testing.T) {
 func TestANewerForeignBlockReplacesAProof(t *testing.T) {
 	c := newScene(t)
 	c.mismatchedBlock.Store(&seenBlock{block: blockOf(101), producer: "bp"})
-	c.Saw(blockOf(106), "bp")
+	c.NoteChainBlock(blockOf(106), "bp")
 	if got := c.foreignReport(c.s, c.node.view); got.Slot != 106 {
 		t.Errorf("got %+v, want the block of slot 106", got)
 	}
@@ -111,14 +111,14 @@ func TestWhenProductionIsGivenAway(t *testing.T) {
 	rows[string]{
 		"no yield":               {unchanged, ""},
 		"before the first lease": {all(yieldedFrom(1), noLeaseYet), "has not begun to produce"},
-	}.check(t, unchanged, func(c *scene) string { return Away(c.s) })
+	}.check(t, unchanged, func(c *scene) string { return ExplainYield(c.s) })
 
 	c := newScene(t)
 	if noSchedule(c); planYield(c.s, c.slot) != c.slot+1 {
 		t.Errorf("without a schedule: got a yield from slot %d, want the next one", planYield(c.s, c.slot))
 	}
-	if yieldedFrom(110)(c); !strings.Contains(Away(c.s), takeOverCommand) {
-		t.Errorf("got %q, want the way back", Away(c.s))
+	if yieldedFrom(110)(c); !strings.Contains(ExplainYield(c.s), takeOverCommand) {
+		t.Errorf("got %q, want the way back", ExplainYield(c.s))
 	}
 }
 
@@ -131,7 +131,7 @@ func TestWhenTheOutsideNodeHasNeglectedAWindow(t *testing.T) {
 		"the schedule is unknown":   {noSchedule, false},
 		"the clock is at its start": {func(c *scene) { c.slot = 5 }, false},
 	}.check(t, all(atSlot(150), yieldedFrom(105)), func(c *scene) bool {
-		_, neglected := Neglected(c.s, c.peers, c.slot)
+		_, neglected := WindowMissedOutside(c.s, c.peers, c.slot)
 		return neglected
 	})
 }

@@ -48,7 +48,7 @@ func TestOldGroupIsFenced(t *testing.T) {
 			}
 			peers["c"] = health.Peer{Report: health.Report{Incarnation: c.cReports}}
 			d := planLease(leaseInput{state: s, peers: peers, now: c.now, at: testNow, takeOver: c.takeOver})
-			if (d.grant != nil) != c.wantGrant || !c.wantGrant && d.reason != Fence(s, peers, c.now) {
+			if (d.grant != nil) != c.wantGrant || !c.wantGrant && d.reason != ExplainRecoveryFence(s, peers, c.now) {
 				t.Errorf("granted %+v: %s", d.grant, d.reason)
 			}
 		})
@@ -77,7 +77,7 @@ func TestSurvivorYields(t *testing.T) {
 		s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}
 		m := newMachine(t, newGroup(s, peers), "b", incB)
 		m.slot = 500
-		m.Saw(blockOf(slot), "bp")
+		m.NoteChainBlock(blockOf(slot), "bp")
 		m.reconcile(t, &leaseController{Manager: m.Manager})
 		if yielded := m.group.State.Yielded != nil; yielded != want {
 			t.Errorf("after a block in slot %d: yielded %v", slot, yielded)
@@ -89,7 +89,7 @@ func TestBlocksOfAnotherChainAreNotTheOldGroups(t *testing.T) {
 	s, peers := world()
 	s.Lease = fsm.Lease{Epoch: 3, First: 90, Last: 95, Released: true}
 	m := newMachine(t, newGroup(s, peers), "a", incA)
-	m.Saw(blockOf(102), "bp")
+	m.NoteChainBlock(blockOf(102), "bp")
 	for chainID, want := range map[string]bool{s.Cluster.ChainID: true, defaultChain: false} {
 		m.node.view.ChainID = chainID
 		if got := m.oldGroupResumed(m.leaseInput(s, 0)); got != want {

@@ -109,7 +109,7 @@ func TestARepeatedReleaseIsLoggedOnceAndReportsItsError(t *testing.T) {
 
 func TestAnotherEpochsBlockIsNotCountedAsSigned(t *testing.T) {
 	s, _ := world()
-	other := Record{Epoch: 2, Block: blockOf(104)}
+	other := SignedSlot{Epoch: 2, Block: blockOf(104)}
 	if signed, block := lastPossiblySigned(s.Lease, other, 101); signed != 100 || block != (chain.Block{}) {
 		t.Errorf("got slot %d and %+v, want slot 100 and no block", signed, block)
 	}

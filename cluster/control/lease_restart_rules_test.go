@@ -85,7 +85,7 @@ func TestWhoMayHaveBeenRecovered(t *testing.T) {
 		return len(unlikely) + len(likely)
 	})
 	c := newScene(t)
-	if recovered(c); Fence(c.s, c.peers, c.slot) == "" {
+	if recovered(c); ExplainRecoveryFence(c.s, c.peers, c.slot) == "" {
 		t.Error("got no fence right after a recovery, want one")
 	}
 }
@@ -124,7 +124,7 @@ func TestWhichWindowsTheFenceTakesForEmpty(t *testing.T) {
 // signsElsewhere makes b report a block of ours from beyond the lease.
 func signsElsewhere(slot chain.Slot) func(*scene) {
 	return reports("b", func(r *health.Report) {
-		r.Foreign = &health.Foreign{Producer: "bp", Slot: slot, Num: uint32(slot), Until: slot + 40}
+		r.Foreign = &health.ForeignBlock{Producer: "bp", Slot: slot, Num: uint32(slot), Until: slot + 40}
 	})
 }
 
@@ -141,7 +141,7 @@ func TestARecoveredClusterWaitsForItsTurn(t *testing.T) {
 	rows[bool]{
 		"our windows stay empty":   {unchanged, true},
 		"the node cannot tell":     {func(c *scene) { c.Manager.node = c.node }, false},
-		"the old group has signed": {func(c *scene) { c.Saw(blockOf(150), "bp") }, false},
+		"the old group has signed": {func(c *scene) { c.NoteChainBlock(blockOf(150), "bp") }, false},
 	}.check(t, all(recovered, func(c *scene) {
 		c.node.view.Schedule = []string{"bp"}
 		c.seenBlocks.recordSchedule(c.node.view)

@@ -145,11 +145,11 @@ func hardForkAt(block uint32, endedAt chain.Slot, ended ...string) func(*scene) 
 	return func(c *scene) {
 		step := fsm.Step{Name: fsm.StepFork}
 		for _, id := range c.s.MemberIDs() {
-			part := fsm.Part{Member: id}
+			part := fsm.Assignment{Member: id}
 			if strings.Contains(strings.Join(ended, " "), id) {
 				part.Ended = endedAt.UnixMilli()
 			}
-			step.Parts = append(step.Parts, part)
+			step.Assignments = append(step.Assignments, part)
 		}
 		roll := &fsm.Roll{Upgrade: &fsm.Upgrade{AtBlock: block}, Done: ended[:min(1, len(ended))]}
 		c.s.Operations = []fsm.Operation{{

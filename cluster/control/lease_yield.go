@@ -41,9 +41,9 @@ func isYielded(s *fsm.State, now chain.Slot) bool {
 	return now >= s.Yielded.From || next >= s.Yielded.From
 }
 
-// Away returns a message if production has been yielded to a node outside this cluster, even if that node has yet to
+// ExplainYield returns a message if production has been yielded to a node outside this cluster, even if that node has yet to
 // start. The message says since when, and what to do. Otherwise Away returns "".
-func Away(s *fsm.State) string {
+func ExplainYield(s *fsm.State) string {
 	if s.Yielded == nil {
 		return ""
 	}
@@ -53,9 +53,9 @@ func Away(s *fsm.State) string {
 	return fmt.Sprintf("production is with a node outside of this cluster since %s; to take it back, stop that node first, then: roundtable takeover", chain.UTC(s.Yielded.From.UnixMilli()))
 }
 
-// Neglected detects an outside node that is not producing. It returns the first slot of our last finished window if
+// WindowMissedOutside detects an outside node that is not producing. It returns the first slot of our last finished window if
 // production is yielded and the outside node signed nothing in that window.
-func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
+func WindowMissedOutside(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
 	schedule := s.Round.Schedule
 	if s.Yielded == nil || len(schedule) == 0 || now < countDelaySlots+chain.WindowSlots {
 		return 0, false
@@ -97,7 +97,7 @@ func lastFinishedWindow(s *fsm.State, now chain.Slot) (chain.Slot, bool) {
 
 // lastScheduleChange returns the slot in which the state's schedule replaced another; 0 if the history shows no change.
 func lastScheduleChange(s *fsm.State) (slot chain.Slot) {
-	_, complete := s.Recent()
+	_, complete := s.RecentHistory()
 	hasPredecessor := !complete
 	for _, e := range s.History {
 		if e.Kind != "round.schedule" {

@@ -80,9 +80,9 @@ func TestNeglected(t *testing.T) {
 		s.Lease, s.Yielded = fsm.Lease{Epoch: 1, Last: 47, Released: true}, &fsm.Yielded{From: 48}
 		r := health.Report{Node: "running", Head: chain.Block{Slot: tc.head}}
 		if tc.foreign != 0 {
-			r.Foreign = &health.Foreign{Producer: "bp", Slot: tc.foreign, Until: tc.foreign + 40}
+			r.Foreign = &health.ForeignBlock{Producer: "bp", Slot: tc.foreign, Until: tc.foreign + 40}
 		}
-		first, ok := Neglected(s, map[string]health.Peer{"a": {Report: r, Alive: true}}, tc.now)
+		first, ok := WindowMissedOutside(s, map[string]health.Peer{"a": {Report: r, Alive: true}}, tc.now)
 		if !ok {
 			first = 0
 		}
@@ -111,7 +111,7 @@ func TestNeglectAfterAChangeOfTheSchedule(t *testing.T) {
 		"that window precedes the yield": {all(counted(984, 0), yieldedFrom(996)), 0},
 		"the first window stays empty":   {atSlot(1030), 1008},
 	}.check(t, all(leaseReleased, amongOthers, changed, yieldedFrom(105), atSlot(1000)), func(c *scene) chain.Slot {
-		if first, ok := Neglected(c.s, c.peers, c.slot); ok {
+		if first, ok := WindowMissedOutside(c.s, c.peers, c.slot); ok {
 			return first
 		}
 		return 0

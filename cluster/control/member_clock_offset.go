@@ -117,9 +117,9 @@ func (m *Manager) clockOff() bool {
 	return ahead.Abs() > maxOffset || m.jumped()
 }
 
-// Clock reports whether this member's clock is too far off to act on schedules or deadlines. If there are only two
+// ClockSkew reports whether this member's clock is too far off to act on schedules or deadlines. If there are only two
 // clocks, apart is their difference.
-func (m *Manager) Clock() (off bool, apart time.Duration) {
+func (m *Manager) ClockSkew() (off bool, apart time.Duration) {
 	_, apart, _ = m.clocks.status(m.now())
 	return m.clockOff(), apart
 }

@@ -21,7 +21,7 @@ func TestMembersWithoutRoomComeLast(t *testing.T) {
 	}
 	full := func(id string) {
 		p := peers[id]
-		p.Report.Watch.Rooms = []health.Room{{Dir: "/data"}, {Tight: true}}
+		p.Report.Watch.Rooms = []health.LowSpace{{Dir: "/data"}, {Tight: true}}
 		peers[id] = p
 	}
 	order := func() (text string) {

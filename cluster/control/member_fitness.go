@@ -92,7 +92,7 @@ func rankWith(
 			CompareBool(s.Homes[a.ID].Trial.Failed, s.Homes[b.ID].Trial.Failed),
 			CompareBool(lacksAccounts(s, a.ID), lacksAccounts(s, b.ID)),
 			cmp.Compare(lost[a.ID], lost[b.ID]),
-			CompareBool(peers[a.ID].Report.Watch.Tight(), peers[b.ID].Report.Watch.Tight()),
+			CompareBool(peers[a.ID].Report.Watch.IsLowOnSpace(), peers[b.ID].Report.Watch.IsLowOnSpace()),
 			CompareBool(hasBackupTask(s, a.ID), hasBackupTask(s, b.ID)),
 			-cmp.Compare(s.Members[a.ID].Priority, s.Members[b.ID].Priority),
 			CompareBool(a.ID == leader, b.ID == leader),
@@ -190,10 +190,10 @@ func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time
 
 // operationReason describes the operation that is using a member's node, or returns "".
 func operationReason(s *fsm.State, id string, now time.Time) string {
-	if t := s.Standstill; t.Member == id && t.Halted && t.Active(now.UnixMilli()) {
+	if t := s.SnapshotPause; t.Member == id && t.Long && t.Active(now.UnixMilli()) {
 		return "its node is writing a chain snapshot, as planned"
 	}
-	if o, ok := s.Working(id); ok {
+	if o, ok := s.OperationStopping(id); ok {
 		if o.Current().Name == fsm.StepFork {
 			return fmt.Sprintf("its node switches at the hard fork, block %d: %s %d", o.Roll.Upgrade.AtBlock, o.Kind, o.ID)
 		}
@@ -203,7 +203,7 @@ func operationReason(s *fsm.State, id string, now time.Time) string {
 		}
 		return fmt.Sprintf("its node is being %s: %s %d", action, o.Kind, o.ID)
 	}
-	if o, ok := s.Halted(id); ok {
+	if o, ok := s.OperationPausing(id); ok {
 		return fmt.Sprintf("its node is writing a chain snapshot: %s %d", o.Kind, o.ID)
 	}
 	return ""

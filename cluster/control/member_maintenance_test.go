@@ -107,7 +107,7 @@ func TestAStoppingHolderHandsOverInMaintenance(t *testing.T) {
 			m.permit(t)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second) // no leader drives the handoff here
 			defer cancel()
-			if err := m.StepAside(ctx); want == "" && err != nil {
+			if err := m.GiveUpLease(ctx); want == "" && err != nil {
 				t.Fatal(err)
 			}
 			got := ""

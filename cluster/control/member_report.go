@@ -138,7 +138,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Fit = false
 		r.Reason = "its node is being restarted"
 	}
-	r.Withheld = m.Withheld()
+	r.Withheld = m.SelfPauseReason()
 	r.Finality = m.finality(n)
 	r.Watch = m.watched()
 	r.Policy = finalizerPolicy(s, n)

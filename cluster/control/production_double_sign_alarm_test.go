@@ -43,20 +43,20 @@ func TestWhatClosesAGateForGood(t *testing.T) {
 			s.Past = []fsm.Lease{{Epoch: 1, Holder: "c", Incarnation: incC, First: 80, Last: 84, Released: true}, {Epoch: 2, Holder: "b", Incarnation: incB, First: 95, Last: 99, Released: true}}
 			m := newMachine(t, newGroup(s, peers), "b", incB)
 			m.slot, m.started = 110, 80
-			m.gate.view.Signed = Record{Epoch: 2, Block: chain.Block{Slot: 99, Num: 1}}
+			m.gate.view.Signed = SignedSlot{Epoch: 2, Block: chain.Block{Slot: 99, Num: 1}}
 			if c.asked != nil {
 				m.group.Answers = map[string][]chain.Block{"a": c.asked}
 			}
 			m.reconcile(t, m.watch)
-			m.Saw(c.block, "bp")
+			m.NoteChainBlock(c.block, "bp")
 			m.reconcile(t, m.watch)
 			c.gossip(peers) // the others report a little later
 			for range 3 {
 				m.reconcile(t, m.watch)
 			}
 			sealed := m.gate.View().Sealed
-			if m.Doubled() != c.doubled || (sealed == "") != (c.sealed == "") || !strings.Contains(sealed, c.sealed) {
-				t.Errorf("doubled %d, sealed %q", m.Doubled(), sealed)
+			if m.DoubleSignCount() != c.doubled || (sealed == "") != (c.sealed == "") || !strings.Contains(sealed, c.sealed) {
+				t.Errorf("doubled %d, sealed %q", m.DoubleSignCount(), sealed)
 			}
 			alarms := 0
 			for _, e := range m.group.State.History {
@@ -99,11 +99,11 @@ func TestUnverifiedReportsRaiseLimitedAlarms(t *testing.T) {
 		forged.Num = 1
 		peers["a"] = health.Peer{Alive: true, Seen: testNow, Report: health.Report{Member: "a", Incarnation: incA, Signed: forged}}
 		m.slot = slot
-		m.Saw(blockOf(slot), "bp")
+		m.NoteChainBlock(blockOf(slot), "bp")
 		m.reconcile(t, m.watch)
 	}
-	if alarms := len(m.group.State.History); m.Doubled() != 5 || alarms != 1 || m.gate.View().Sealed != "" {
-		t.Errorf("%d counted, %d lines in the history, sealed %q", m.Doubled(), alarms, m.gate.View().Sealed)
+	if alarms := len(m.group.State.History); m.DoubleSignCount() != 5 || alarms != 1 || m.gate.View().Sealed != "" {
+		t.Errorf("%d counted, %d lines in the history, sealed %q", m.DoubleSignCount(), alarms, m.gate.View().Sealed)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestBlockBetweenTwoLeases(t *testing.T) {
 			}
 			m.slot = 110
 			m.reconcile(t, m.watch)
-			m.Saw(blockOf(c.slot), "bp")
+			m.NoteChainBlock(blockOf(c.slot), "bp")
 			m.reconcile(t, m.watch)
 			if why := m.gate.View().Sealed; m.group.State.Lease.Epoch != 4 || (why != "") != c.sealed {
 				t.Errorf("%+v, sealed: %q", m.group.State.Lease, why)
@@ -155,11 +155,11 @@ func TestBlocksOfAnotherChainAreNoDoubleSigning(t *testing.T) {
 		m := newMachine(t, newGroup(s, peers), "b", incB)
 		m.group.Answers = map[string][]chain.Block{"a": {blockOf(103)}}
 		m.node.view.ChainID = c.chainID
-		m.Saw(chain.Block{Slot: 103, Num: 7}, "bp")
+		m.NoteChainBlock(chain.Block{Slot: 103, Num: 7}, "bp")
 		m.reconcile(t, m.watch)
 		sealed := m.gate.View().Sealed
-		if (sealed != "") != c.wantAlarm || (m.Doubled() > 0) != c.wantAlarm {
-			t.Errorf("%s: got the seal %q and %d doubled blocks, want an alarm: %t", name, sealed, m.Doubled(), c.wantAlarm)
+		if (sealed != "") != c.wantAlarm || (m.DoubleSignCount() > 0) != c.wantAlarm {
+			t.Errorf("%s: got the seal %q and %d doubled blocks, want an alarm: %t", name, sealed, m.DoubleSignCount(), c.wantAlarm)
 		}
 	}
 }

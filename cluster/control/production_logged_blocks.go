@@ -12,9 +12,9 @@ import (
 // maxLoggedSlots is the number of slots whose logged blocks are kept.
 const maxLoggedSlots = 256
 
-// Heard receives a block that the local node's log mentions: produced, applied, or received while the node was
+// NoteLoggedBlock receives a block that the local node's log mentions: produced, applied, or received while the node was
 // producing, whether or not it stayed on the chain. It never blocks and is safe for concurrent use.
-func (m *Manager) Heard(b chain.Block, producer string) {
+func (m *Manager) NoteLoggedBlock(b chain.Block, producer string) {
 	m.watch.mu.Lock()
 	defer m.watch.mu.Unlock()
 	if len(m.watch.fromLog) < maxLoggedSlots {

@@ -38,7 +38,7 @@ func TestWhichOrdersTheNodeGets(t *testing.T) {
 		"at its block":       {all(atFork, hardForkAt(102, 0)), "[]"},
 		"past it":            {all(atFork, hardForkAt(102, 100, "a")), "[resume]"},
 		"without a part in it": {all(atFork, hardForkAt(102, 0), func(c *scene) {
-			c.s.Operations[0].Steps[0].Parts = nil
+			c.s.Operations[0].Steps[0].Assignments = nil
 		}), "[resume]"},
 	}.check(t, func(c *scene) { resumedFor = 0; c.permit(t) }, func(c *scene) string {
 		c.reconcile(t, &productionController{Manager: c.Manager, run: 1, resumed: resumedFor})
@@ -198,7 +198,7 @@ func TestRecentBlocksAreCheckedAgain(t *testing.T) {
 		w := c.watching()
 		w.recent = []seenBlock{{block: blockOf(101), producer: "bp"}}
 		c.reconcile(t, w)
-		return c.Doubled() > 0
+		return c.DoubleSignCount() > 0
 	})
 }
 

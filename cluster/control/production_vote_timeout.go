@@ -79,8 +79,8 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	return false
 }
 
-// Withheld returns why nodeos has paused itself and is left paused although this member holds the lease, or "".
-func (m *Manager) Withheld() string {
+// SelfPauseReason returns why nodeos has paused itself and is left paused although this member holds the lease, or "".
+func (m *Manager) SelfPauseReason() string {
 	if r := m.pauseReason.Load(); r != nil {
 		return *r
 	}
@@ -89,7 +89,7 @@ func (m *Manager) Withheld() string {
 
 // skippedSlotReason returns nodeos' reason for skipping one of our slots, while it stays paused; otherwise "".
 func (m *Manager) skippedSlotReason() string {
-	if why := m.Withheld(); why != unexplainedPause {
+	if why := m.SelfPauseReason(); why != unexplainedPause {
 		return why
 	}
 	return ""

@@ -148,7 +148,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	if missed != due || due == 0 || len(m.node.calls) != calls {
 		t.Errorf("cut off from all other finalizers it produced %d of %d slots, and was told %v", due-missed, due, m.node.calls[calls:])
 	}
-	if m.Withheld() == "" {
+	if m.SelfPauseReason() == "" {
 		t.Error("nobody is told why it does not produce")
 	}
 	othersAreVoting = true
@@ -156,8 +156,8 @@ func TestHolderKeepsProducing(t *testing.T) {
 		step()
 		m.node.view.Paused = m.node.view.Paused && m.now().Sub(clock.others) > 6*time.Second // nodeos resumes automatically
 	}
-	if m.Withheld() != "" || m.node.View().Paused {
-		t.Errorf("the votes are back: withheld %q, paused %v", m.Withheld(), m.node.View().Paused)
+	if m.SelfPauseReason() != "" || m.node.View().Paused {
+		t.Errorf("the votes are back: withheld %q, paused %v", m.SelfPauseReason(), m.node.View().Paused)
 	}
 }
 

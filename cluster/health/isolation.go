@@ -9,9 +9,9 @@ type Isolation struct {
 	Absent int        `json:"a"` // producers without a block in the last round
 }
 
-// Outside is what the chain APIs outside the cluster have reported to a member. It is zero if none gave a usable
+// OutsideView is what the chain APIs outside the cluster have reported to a member. It is zero if none gave a usable
 // answer. It may be used only in messages, never in decisions.
-type Outside struct {
+type OutsideView struct {
 	Running bool `json:"r,omitempty"` // an API has a recent head
 	Halted  bool `json:"h,omitempty"` // every API that answers has an old head
 	// Confirmed is the slot of the newest block that both our nodes and an API have.

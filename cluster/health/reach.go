@@ -2,8 +2,8 @@ package health
 
 import "roundtable/internal/feature/sharedconf"
 
-// Reach describes a member's connectivity, and what it could provide if another host fails.
-type Reach struct {
+// Connectivity describes a member's connectivity, and what it could provide if another host fails.
+type Connectivity struct {
 	Unreached []string `json:"u,omitempty"` // the members that it cannot reach by raft or gets no gossip from
 	// CAKey says whether the member can sign certificates; nil if its own certificate does not come from the cluster.
 	CAKey *bool `json:"k,omitempty"`

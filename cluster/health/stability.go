@@ -4,8 +4,8 @@ package health
 // means that these have not changed for a long time, or that the member's release predates this type. Times are Unix ms
 // by the member's clock.
 type Stability struct {
-	// Unproven is set until the node has run for upgrade.min_ready without a crash.
-	Unproven bool `json:"u,omitempty"`
+	// NotYetStable is set until the node has run for upgrade.min_ready without a crash.
+	NotYetStable bool `json:"u,omitempty"`
 	// ReadyAt is when the min_ready period will end, or recently ended; 0 while the node is not running.
 	ReadyAt int64 `json:"r,omitempty"`
 	// Untried is set until the node has signed a window. A standby may stay untried indefinitely.
@@ -30,4 +30,4 @@ type Stability struct {
 }
 
 // Failing reports whether the node has crashed and has not yet run for upgrade.min_ready since.
-func (s Stability) Failing() bool { return s.Unproven && s.CrashedAt != 0 }
+func (s Stability) Failing() bool { return s.NotYetStable && s.CrashedAt != 0 }

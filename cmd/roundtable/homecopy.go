@@ -179,7 +179,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	after, err := before.Again()
-	if err != nil || !manager.Runs(ctx, after) {
+	if err != nil || !manager.IsRunning(ctx, after) {
 		return err
 	}
 	cl, err := target.Profile{Home: after.Manager.Home}.Connect(client.Config{}, con.stdin, con.now)

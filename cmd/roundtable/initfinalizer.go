@@ -42,8 +42,8 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 		}
 		key := finalizerkey.Short(keys[i]) + "..."
 		flag := instance.Flag(home)
-		switch standing := finalizerkey.StandingOf(home, keys[i]); {
-		case standing == finalizerkey.Taken:
+		switch standing := finalizerkey.StatusOf(home, keys[i]); {
+		case standing == finalizerkey.InUse:
 			return o, exit.New(exit.Failed,
 				"another node has voted with the finalizer key "+key+", so this member runs without it",
 				"delete that key's line from your "+finalizerkey.Source(home, keys[i])+

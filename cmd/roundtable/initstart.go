@@ -139,7 +139,7 @@ func socketClient(home string) (*client.Client, error) {
 
 // localOverview fetches the overview from a home's manager, without falling back to other members.
 func localOverview(ctx context.Context, home string) (wire.Overview, error) {
-	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
+	if !manager.IsRunning(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return wire.Overview{}, errors.New("its manager is not running")
 	}
 	cl, err := socketClient(home)
@@ -154,7 +154,7 @@ func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 
 // stopForCorrection stops a new member so that its setup can be fixed, but only if production is known not to need it.
 func stopForCorrection(ctx context.Context, con *console, home string, stop func() error) error {
-	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
+	if !manager.IsRunning(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return stop() // systemd may be about to restart the manager
 	}
 	cl, err := socketClient(home)

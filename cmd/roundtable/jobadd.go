@@ -71,7 +71,7 @@ func checkJobInput(cmd *cobra.Command, args []string) error {
 		return exit.Usagef("example: roundtable job add - --name claim", "a job from stdin needs --name")
 	case args[0] == "-" && stringFlag(cmd, "token-file") == "-":
 		return exit.Usagef("put one of them in a file", "the job and the token cannot both come from stdin")
-	case !fsm.JobName(name):
+	case !fsm.IsValidJobName(name):
 		return exit.Usagef(fmt.Sprintf("give --name with up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID),
 			"%q is not a valid name for a job", name)
 	}

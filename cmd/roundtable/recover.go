@@ -107,7 +107,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		return err
 	}
 	for range 2 { // check again after the confirmation, which may have taken a while
-		if list := r.Answering(ctx, lost); len(list) > 0 {
+		if list := r.ProbeLostMembers(ctx, lost); len(list) > 0 {
 			var responders []string
 			for _, l := range list {
 				responders = append(responders, fmt.Sprintf("%s at %s (%s)", l.Member, l.Address, l.What))
@@ -129,7 +129,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		o.confirmedOff = lost
 		o.clockChecked = true
 	}
-	saved, err := r.Go(lost)
+	saved, err := r.Perform(lost)
 	if saved != "" {
 		con.out.Line("The original raft folder is saved as: %s", saved)
 	}

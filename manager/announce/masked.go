@@ -38,15 +38,15 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 	return minor && atFailover && (a.Alert.Member == t.failedMember || follows)
 }
 
-// mayPersist reports whether a sent alert may still be active although it has disappeared.
-func mayPersist(sent wire.Alert, in input) bool {
+// mayStillBeActive reports whether a sent alert may still be active although it has disappeared.
+func mayStillBeActive(sent wire.Alert, in input) bool {
 	switch {
 	case in.startingUp && in.others.count == 0:
 		return true
 	case isDisproved(sent, in):
 		return false
 	}
-	return (in.noLeader && !alert.Of(sent.Code).Outage) || masked(sent, in.alerts)
+	return (in.noLeader && !alert.Of(sent.Code).Outage) || hiddenByRelatedAlert(sent, in.alerts)
 }
 
 // isDisproved reports whether an alert claims an outage while this member, or one that it hears, sees production.
@@ -56,28 +56,28 @@ func isDisproved(sent wire.Alert, in input) bool {
 	return isProducing && claimsOutage(sent)
 }
 
-// mayBeOpen reports whether any member may have sent a firing notification for the alert, but no resolved notification.
-func (t *tracker) mayBeOpen(a *trackedAlert) bool {
+// mayAwaitResolution reports whether any member may have sent a firing notification for the alert, but no resolved notification.
+func (t *tracker) mayAwaitResolution(a *trackedAlert) bool {
 	return t.log[a.key].Alert != nil || (a.WasDue && !a.Closed)
 }
 
 // isDowngraded reports whether a sent alert is still active, but below the notification threshold. That happens during
 // planned work, or when a reload restarts its grace period. If it stays downgraded for longer than the grace period
-// plus alert.ChoreTime, it counts as resolved.
+// plus alert.MaintenanceDelay, it counts as resolved.
 func (t *tracker) isDowngraded(current wire.Alert, in input) bool {
 	a, definition := t.alerts[keyOf(current)], alert.Of(current.Code)
-	if a == nil || !t.mayBeOpen(a) || definition.Severity == wire.Info || definition.Routine {
+	if a == nil || !t.mayAwaitResolution(a) || definition.Severity == wire.Info || definition.Routine {
 		return false
 	}
 	hasEased := current.Severity == wire.Warning && a.isPastGrace(in.now) // and only critical alerts are wanted
 	if hasEased || isDisproved(a.Alert, in) {
 		return false
 	}
-	return a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.ChoreTime
+	return a.downgradedAt.IsZero() || in.now.Sub(a.downgradedAt) <= definition.Grace.Duration+alert.MaintenanceDelay
 }
 
-// masked reports whether an alert may merely be hidden by a related one, and so must not be resolved.
-func masked(gone wire.Alert, present []wire.Alert) bool {
+// hiddenByRelatedAlert reports whether an alert may merely be hidden by a related one, and so must not be resolved.
+func hiddenByRelatedAlert(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)
 		stillSilent := gone.Code == wire.AlertHolderSilent && a.Code == wire.AlertMemberDown && a.Member == gone.Member
@@ -87,9 +87,9 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	})
 }
 
-// seemsActive reports whether the operator still considers an alert active. A flapping alert is resolved only after a
+// isActiveForOperator reports whether the operator still considers an alert active. A flapping alert is resolved only after a
 // long delay, and must not suppress other alerts all that time.
-func (a *trackedAlert) seemsActive(now time.Time) bool {
+func (a *trackedAlert) isActiveForOperator(now time.Time) bool {
 	return !a.Closed && !a.endAdded && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
 
@@ -100,7 +100,7 @@ func (a *trackedAlert) isLocal(now time.Time) bool { return now.Sub(a.seenAt) < 
 func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause *trackedAlert) {
 	for range among { // bounds the chain of causes
 		i := slices.IndexFunc(among, func(a *trackedAlert) bool {
-			return a.seemsActive(now) && alert.Covers(a.Alert, effect.Alert)
+			return a.isActiveForOperator(now) && alert.Covers(a.Alert, effect.Alert)
 		})
 		if i < 0 {
 			break
@@ -114,7 +114,7 @@ func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause 
 // inOutage reports whether the operator has been told of an outage that is still open.
 func (t *tracker) inOutage(now time.Time) bool {
 	for _, a := range t.alerts {
-		if !a.unsent() && a.seemsActive(now) && a.isLocal(now) && alert.Of(a.Alert.Code).Outage {
+		if !a.unsent() && a.isActiveForOperator(now) && a.isLocal(now) && alert.Of(a.Alert.Code).Outage {
 			return true
 		}
 	}

@@ -93,7 +93,7 @@ func (r *receiver) saved(now time.Time) savedState {
 	if t.hasCursor {
 		s.History = &t.cursor
 	}
-	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return !a.WasDue && !t.mayBeOpen(a) })
+	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return !a.WasDue && !t.mayAwaitResolution(a) })
 	return s
 }
 

@@ -25,7 +25,7 @@ func listen(t *testing.T, s *status.Snapshot, code string, rules ...status.Rule)
 	tracker.filter.severity = wire.Warning
 	return func(b health.Peer) (states []string) {
 		s.Peers["b"] = b
-		for range 130 { // longer than alert.ChoreTime
+		for range 130 { // longer than alert.MaintenanceDelay
 			s.Now = s.Now.Add(5 * time.Second)
 			ofB := slices.DeleteFunc(evaluator.Alerts(), func(a wire.Alert) bool { return a.Member != "b" })
 			for _, n := range tracker.deliver(input{now: s.Now, alerts: ofB}) {

@@ -130,7 +130,7 @@ func (t *tracker) readAlerts(in input) {
 		}
 		t.followSeverity(a, observed[key], in)
 		a.readLog(t.log[key], isObserved, in.now)
-		if active || (a.Gone.IsZero() && t.mayBeOpen(a) && mayPersist(a.Alert, in)) {
+		if active || (a.Gone.IsZero() && t.mayAwaitResolution(a) && mayStillBeActive(a.Alert, in)) {
 			continue
 		}
 		a.Gone = cmp.Or(a.Gone, in.now)
@@ -239,7 +239,7 @@ func (a *trackedAlert) mayForget(in input) bool {
 	switch {
 	case a.Closed:
 		return goneFor > maxResolveDelay
-	case a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay: // planned work may resume after a short gap
+	case a.minAge(in) == alert.MaintenanceDelay && goneFor < resolveDelay: // planned work may resume after a short gap
 		return false
 	}
 	return a.isTooBrief(in)
@@ -249,8 +249,8 @@ func (a *trackedAlert) isTooBrief(in input) bool { return a.Gone.Sub(a.Began) < 
 
 // minAge is how long the alert must last to be sent.
 func (a *trackedAlert) minAge(in input) time.Duration {
-	if t := alert.Of(a.Alert.Code); (t.Chore && a.Alert.Severity != wire.Critical) || (t.ChoreIfYielded && in.yielded) {
-		return alert.ChoreTime
+	if t := alert.Of(a.Alert.Code); (t.DuringMaintenance && a.Alert.Severity != wire.Critical) || (t.DelayIfYielded && in.yielded) {
+		return alert.MaintenanceDelay
 	}
 	return minAlertAge
 }

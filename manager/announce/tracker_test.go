@@ -182,14 +182,14 @@ func TestAChoreWithShortGapsIsReported(t *testing.T) {
 
 func TestPlannedWorkIsReportedOnlyIfItIsAbandoned(t *testing.T) {
 	for _, declared := range alert.Types() {
-		if !declared.Chore && !declared.ChoreIfYielded {
+		if !declared.DuringMaintenance && !declared.DelayIfYielded {
 			continue
 		}
 		for lasts, want := range map[int]int{590: 0, 900: 600} {
 			tr, got := newTracker(), 0
 			tr.filter.severity = wire.Warning
 			for second := 0; second < 900 && got == 0; second++ {
-				in := input{now: time.Unix(1e9+int64(second), 0), yielded: declared.ChoreIfYielded}
+				in := input{now: time.Unix(1e9+int64(second), 0), yielded: declared.DelayIfYielded}
 				if second < lasts {
 					in.alerts = []wire.Alert{{Code: declared.Code, Severity: declared.Severity}}
 				}

@@ -34,11 +34,11 @@ type chainKeys struct {
 // stagedKeys are a producer's keys at one stage: registered, proposed, pending or active.
 type stagedKeys struct {
 	node.Producer
-	stage health.Stages
+	stage health.KeyStages
 	keys  []string // the K1 keys, in EOS... format
 }
 
-func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
+func (c *chainKeys) add(stage health.KeyStages, producers ...node.Producer) {
 	for _, p := range producers {
 		a := stagedKeys{Producer: p, stage: stage}
 		for _, text := range p.Keys {
@@ -58,7 +58,7 @@ func (c chainKeys) keys() (keys []string) {
 	return keys
 }
 
-func (c chainKeys) stages(key string) (stages health.Stages) {
+func (c chainKeys) stages(key string) (stages health.KeyStages) {
 	for _, a := range c.authorities {
 		if slices.Contains(a.keys, key) {
 			stages |= a.stage

@@ -82,7 +82,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		t.Errorf("a failed request gives %+v, %v", c, err)
 	}
 	plain := fmt.Sprintf(`{"owner":"bp","is_active":1,"producer_key":%q}`, registered)
-	for row, want := range map[string]health.Stages{
+	for row, want := range map[string]health.KeyStages{
 		plain: health.StageRegistered,
 		fmt.Sprintf(`{"owner":"bp","is_active":1,"producer_key":"EOS1111111111111111111111111111111114T1Anm","producer_authority":
 			["block_signing_authority_v0",{"threshold":1,"keys":[{"key":%q,"weight":1}]}]}`, registered): health.StageRegistered,
@@ -94,7 +94,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for key, stages := range map[string]health.Stages{
+		for key, stages := range map[string]health.KeyStages{
 			active: health.StageActive, pending: health.StagePending, proposed: health.StageProposed, registered: want, others: 0,
 		} {
 			if c.stages(key) != stages || c.mustKeep(key, now) != (stages != 0) {

@@ -444,10 +444,10 @@ func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.
 var errSnapshotTimeout = errors.New("the chain snapshot was not finished")
 
 // store implements Runner.Store.
-func (b *backups) store(ctx context.Context, t operations.BackupTask, report progressFunc) (fsm.Stored, error) {
+func (b *backups) store(ctx context.Context, t operations.BackupTask, report progressFunc) (fsm.BackupContents, error) {
 	j, err := b.load(t)
 	if err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
 	switch j.Stage {
 	case stageCommitted:
@@ -455,27 +455,27 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 		return *j.Stored, nil
 	case stageCopied, stageSnapshot, stageWritten:
 	default:
-		return fsm.Stored{}, hint.With(fmt.Errorf("this member has no data to upload for backup %s", t.Backup),
+		return fsm.BackupContents{}, hint.With(fmt.Errorf("this member has no data to upload for backup %s", t.Backup),
 			"the copy is on the member that made it")
 	}
 	if j.Stage != stageWritten && j.Folder != "" {
 		if err := b.write(ctx, t, j, j.Folder, report, 0, 60); err != nil {
-			return fsm.Stored{}, err
+			return fsm.BackupContents{}, err
 		}
 		if err := b.checkNotPruned(j); err != nil {
-			return fsm.Stored{}, err
+			return fsm.BackupContents{}, err
 		}
 	}
 	if j.Stage != stageWritten {
 		j.Stage = stageWritten
 		if err := b.save(j, "written"); err != nil {
-			return fsm.Stored{}, err
+			return fsm.BackupContents{}, err
 		}
 	}
 	b.release(ctx, j) // a local copy uses disk space or slows the node
 	job, err := b.repos.job(t.Repository, worker.DoFinish, t.Backup)
 	if err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
 	job.Manifests[t.Backup] = j.Manifest // use the checksum from when the manifest was written
 	var info backup.Info
@@ -484,23 +484,23 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 			info = *l.Info
 		}
 	}); err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
 	b.step("commit")
 	s := storedOf(info)
 	j.Stage = stageCommitted
 	j.Stored = &s
 	if err := b.save(j, "committed"); err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
 	b.cleanUp(ctx, j)
 	report(100, meter.FormatSize(s.Stored)+" stored")
 	return s, nil
 }
 
-func storedOf(i backup.Info) fsm.Stored {
+func storedOf(i backup.Info) fsm.BackupContents {
 	m := i.Meta
-	return fsm.Stored{
+	return fsm.BackupContents{
 		ChainID: m.ChainID, First: m.First, Head: m.Head, HeadID: m.HeadID, HeadTime: m.HeadTime, LIB: m.LIB,
 		Version: m.NodeVersion,
 		Files:   int64(i.Files), Size: i.Size, Data: i.Data, Stored: i.Stored, Manifest: i.Manifest,

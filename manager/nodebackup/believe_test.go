@@ -163,7 +163,7 @@ func TestTheCatalogueKnowsTheLatest(t *testing.T) {
 	if id, err := v.starter.latestSnapshotID(t.Context()); id != "" || err != nil {
 		t.Errorf("of a cluster that has made none: %q, %v", id, err)
 	}
-	of := fsm.Stored{ChainID: chain, Head: 10, Manifest: chain}
+	of := fsm.BackupContents{ChainID: chain, Head: 10, Manifest: chain}
 	s.Backups = map[string]fsm.Backup{
 		"a": {ID: "a", Repository: "main", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: of},
 		"b": {ID: "b", Repository: "main", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: of},

@@ -141,7 +141,7 @@ func (b *backups) stateMB(data string) int {
 
 // sweep implements Runner.Sweep.
 func (b *backups) sweep(
-	ctx context.Context, t operations.BackupTask, fate func(id string) operations.Fate,
+	ctx context.Context, t operations.BackupTask, fate func(id string) operations.SweepAction,
 	dropped func(ctx context.Context, id string) error, report progressFunc,
 ) (string, error) {
 	all, _, err := b.repos.list(ctx, t.Repository, t.Known, true, report)

@@ -91,7 +91,7 @@ func (r *rig) logsAside() []string {
 }
 
 // restoreOf is the restore of a backup, with its record in the catalogue.
-func restoreOf(op uint64, made operations.BackupTask, of fsm.Stored, auto bool) operations.BackupTask {
+func restoreOf(op uint64, made operations.BackupTask, of fsm.BackupContents, auto bool) operations.BackupTask {
 	t := task(op, fsm.KindRestore, "", made.Backup)
 	t.Auto, t.Record = auto, fsm.Backup{ID: made.Backup, Copies: made.Copies, Of: of}
 	return t

@@ -68,7 +68,7 @@ func TestTheNodeIsUpBeforeItsDataIsStored(t *testing.T) {
 	if now := strides(); now == before || len(strings.Fields(before)) != 2 || len(strings.Fields(now)) != 2 {
 		t.Errorf("no stride was closed, or the oldest one is not gone: %q, then %q", before, now)
 	}
-	made := noderig.Must[fsm.Stored](t)(r.runner.Store(ctx, first, quiet))
+	made := noderig.Must[fsm.BackupContents](t)(r.runner.Store(ctx, first, quiet))
 	// The recorded head is the last one that the manager saw: the node may add a block while it is told to stop.
 	atTheStop := made.Head == stop.HeadNum && made.HeadID == stop.HeadID || made.Head > 12 && made.Head < stop.HeadNum
 	if seen[worker.DoBackup] != node.StateRunning || !atTheStop {

@@ -26,14 +26,14 @@ type journal struct {
 	Hooked     bool   `json:"hooked,omitempty"` // the pre-hook has run, so the post-hook must run
 	Over       bool   `json:"over,omitempty"`   // the post-hook has run
 
-	Meta   backup.Meta `json:"meta,omitzero"`
-	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
-	Image  string      `json:"image,omitempty"`  // folder to remove, for an image made without a volume driver
-	Folder string      `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
-	Files  []string    `json:"files,omitempty"`  // files to upload from Folder; before stageSnapshot, older snapshots
-	Asked  bool        `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
-	File   string      `json:"file,omitempty"`   // the chain snapshot that nodeos created for this backup
-	Stored *fsm.Stored `json:"stored,omitempty"`
+	Meta   backup.Meta         `json:"meta,omitzero"`
+	Volume string              `json:"volume,omitempty"` // token of a volume snapshot to release
+	Image  string              `json:"image,omitempty"`  // folder to remove, for an image made without a volume driver
+	Folder string              `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
+	Files  []string            `json:"files,omitempty"`  // files to upload from Folder; before stageSnapshot, older snapshots
+	Asked  bool                `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
+	File   string              `json:"file,omitempty"`   // the chain snapshot that nodeos created for this backup
+	Stored *fsm.BackupContents `json:"stored,omitempty"`
 
 	Writing  bool   `json:"writing,omitempty"`  // the worker may have written a manifest
 	Manifest string `json:"manifest,omitempty"` // the manifest's checksum, once written

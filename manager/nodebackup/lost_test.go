@@ -63,7 +63,7 @@ func TestALostRepository(t *testing.T) {
 	sweep := known(3, fsm.KindSweep, "", "")
 	sweep.Drops = []string{"old"}
 	swept := func() error {
-		_, err := v.Sweep(ctx, sweep, func(string) operations.Fate { return operations.FateDrop }, func(_ context.Context, id string) error {
+		_, err := v.Sweep(ctx, sweep, func(string) operations.SweepAction { return operations.FateDrop }, func(_ context.Context, id string) error {
 			t.Errorf("%s was dropped", id)
 			return nil
 		}, quiet)

@@ -53,7 +53,7 @@ func (r *rig) head(past uint32) (info node.Info) {
 	return info
 }
 
-func (r *rig) backUp(t operations.BackupTask) fsm.Stored {
+func (r *rig) backUp(t operations.BackupTask) fsm.BackupContents {
 	r.T.Helper()
 	ctx := r.T.Context()
 	var err error
@@ -170,11 +170,11 @@ func TestSweepAndScan(t *testing.T) {
 	ctx := t.Context()
 	sweep := task(9, fsm.KindSweep, "", "")
 	var gone []string
-	fates := map[string]operations.Fate{}
+	fates := map[string]operations.SweepAction{}
 	swept := func() string {
 		t.Helper()
 		gone = nil
-		what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.Fate { return fates[id] }, func(_ context.Context, id string) error {
+		what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.SweepAction { return fates[id] }, func(_ context.Context, id string) error {
 			gone = append(gone, id)
 			return nil
 		}, quiet)
@@ -229,7 +229,7 @@ func TestSweepAndScan(t *testing.T) {
 	if ids := scanned(); !slices.Equal(ids, []string{"two"}) || !strings.HasSuffix(said, "; damaged, because their manifests cannot be read: one") {
 		t.Errorf("found %q: %s", ids, said)
 	}
-	if what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.Fate { return fates[id] }, func(_ context.Context, id string) error {
+	if what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.SweepAction { return fates[id] }, func(_ context.Context, id string) error {
 		t.Errorf("%s is gone", id)
 		return nil
 	}, quiet); err == nil || !strings.Contains(err.Error(), "remove backup one") {
@@ -285,7 +285,7 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("%s", st)
 	}
 	r.Produce()
-	made := noderig.Must[fsm.Stored](t)(r.runner.Store(ctx, first, quiet))
+	made := noderig.Must[fsm.BackupContents](t)(r.runner.Store(ctx, first, quiet))
 	r.head(made.Head + 3)
 	if left := nodedata.Subfolders(images); len(left) != 0 {
 		t.Errorf("left: %q", left)

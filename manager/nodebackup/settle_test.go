@@ -19,7 +19,7 @@ import (
 )
 
 // backedUp is a rig whose node has a backup of its data and has since advanced to head.
-func backedUp(t *testing.T) (r *rig, made fsm.Stored, head uint32) {
+func backedUp(t *testing.T) (r *rig, made fsm.BackupContents, head uint32) {
 	t.Helper()
 	r = producing(t)
 	r.head(2)
@@ -29,7 +29,7 @@ func backedUp(t *testing.T) (r *rig, made fsm.Stored, head uint32) {
 }
 
 // restored is a rig whose node was just restored by operation 2 and not settled; head is its block before that.
-func restored(t *testing.T) (r *rig, made fsm.Stored, head uint32) {
+func restored(t *testing.T) (r *rig, made fsm.BackupContents, head uint32) {
 	t.Helper()
 	r, made, head = backedUp(t)
 	restore := task(2, fsm.KindRestore, "", dataID)
@@ -255,7 +255,7 @@ func TestNoReplayBesideARestore(t *testing.T) {
 
 // startingOver is a rig whose node was killed after the restore of a chain snapshot, and whose next start was interrupted once the unusable data
 // was cleared away. Started as it is, nodeos would have no state.
-func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
+func startingOver(t *testing.T) (r *rig, made fsm.BackupContents) {
 	t.Helper()
 	r = producing(t)
 	r.head(2)

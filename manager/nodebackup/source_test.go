@@ -109,7 +109,7 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	}
 	s := fsm.New()
 	s.Backups = map[string]fsm.Backup{
-		"b": {ID: "b", State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head + 172_800}},
+		"b": {ID: "b", State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.BackupContents{Head: head + 172_800}},
 	}
 	r.updater.cluster.Store(s)
 	pid := r.Supervisor.Status().PID

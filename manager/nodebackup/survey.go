@@ -149,7 +149,7 @@ func (v survey) candidate(b fsm.Backup) startplan.Backup {
 
 // restoreHasFailed reports whether an automatic restore of the node failed recently.
 func (v survey) restoreHasFailed() bool {
-	return slices.ContainsFunc(v.cluster.Remembered(), func(o fsm.Operation) bool {
+	return slices.ContainsFunc(v.cluster.KnownOperations(), func(o fsm.Operation) bool {
 		own := o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == v.paths.Config().Manager.ID
 		return own && o.Outcome == fsm.Failed && v.now.Sub(time.UnixMilli(o.Ended)) < restoreTimeout
 	})

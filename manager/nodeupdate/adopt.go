@@ -67,7 +67,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (untrustedReason strin
 	u.publishSetup(running, k.Program.Args)
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
-	u.publishView(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
+	u.publishView(func(v *operations.UpdaterView) { v.StartedTag = cmp.Or(u.starting.Tag, u.configs.Started) })
 	u.observeStart(program{}) // the program on disk may have been replaced
 	switch {
 	case k.Moved:

@@ -40,7 +40,7 @@ func TestASuccessorKeepsTheNodeAsItFindsIt(t *testing.T) {
 			distrust := u.Adopt(t.Context(), node.Kept{
 				StartedWith: func(config, _ []byte) bool { return bytes.Equal(config, runs.Text) },
 			})
-			if v := u.View(); v.Config != first.View().Config || (v.Offers != "") != c.offers {
+			if v := u.View(); v.Config != first.View().Config || (v.OfferedConfig != "") != c.offers {
 				t.Errorf("got %+v, want the configuration %s and an offer: %t", v, first.View().Config, c.offers)
 			}
 			if (distrust == "") != (c.distrust == "") || !strings.Contains(distrust, c.distrust) {
@@ -119,7 +119,7 @@ func TestAnUnknownVersionDoesNotOutdateARunningRelay(t *testing.T) {
 			Program:     killedProgram(t),
 			StartedWith: func(config, _ []byte) bool { return bytes.Equal(config, runs.Text) },
 		})
-		if offer := u.View().Offers; offer != "" {
+		if offer := u.View().OfferedConfig; offer != "" {
 			t.Errorf("relays votes: %t: got the offer %q, want none", relaysVotes, offer)
 		}
 	}

@@ -57,16 +57,16 @@ func (u *Updater) inheritKeys() {
 
 // standing returns a key's status, which determines whether the node may use it. Sandbox keys are always usable, since
 // they are generated with the chain. The caller holds u.mu.
-func (u *Updater) standing(key string) finalizerkey.Standing {
-	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
-	if u.Config().Sandbox || (s != finalizerkey.Taken && slices.Contains(u.supplied.written, key)) {
+func (u *Updater) standing(key string) finalizerkey.KeyStatus {
+	s := finalizerkey.StatusOf(u.Config().Manager.Home, key)
+	if u.Config().Sandbox || (s != finalizerkey.InUse && slices.Contains(u.supplied.written, key)) {
 		return finalizerkey.Own
 	}
 	return s
 }
 
-func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
-	if err := finalizerkey.SetStanding(u.Config().Manager.Home, key, s); err != nil {
+func (u *Updater) setStanding(key string, s finalizerkey.KeyStatus) {
+	if err := finalizerkey.SetStatus(u.Config().Manager.Home, key, s); err != nil {
 		u.Log.Warn("cannot save the check of a finalizer key", "key", key, logkey.Err, err)
 	}
 }
@@ -170,7 +170,7 @@ func (u *Updater) followSuppliedKeys(ctx context.Context, s *fsm.State) {
 // observeKey updates the status of a key that the node does not have yet. The caller holds u.mu.
 func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	before := u.standing(key)
-	if before == finalizerkey.Own || before == finalizerkey.Taken {
+	if before == finalizerkey.Own || before == finalizerkey.InUse {
 		return
 	}
 	w := u.supplied.watches[key]
@@ -179,7 +179,7 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 		u.supplied.watches[key] = w
 	}
 	now := w.Observe(key, sample)
-	if before == finalizerkey.Unknown && (w.Counting() || now != before) {
+	if before == finalizerkey.Unknown && (w.IsCountingSilence() || now != before) {
 		u.supplied.advancedAt = u.Now()
 	}
 	if now == finalizerkey.Free && now != before && sample.Active != nil && !sample.InPolicy(key) {
@@ -196,12 +196,12 @@ func (u *Updater) withheldProblem() string {
 	for _, key := range u.missingKeys(finalizerkey.Keys(u.adopted.Template)) {
 		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
 		switch standing := u.standing(key); {
-		case standing == finalizerkey.Taken:
+		case standing == finalizerkey.InUse:
 			if u.onDisk != "" && u.onDisk != u.configs.Adopted && !slices.Contains(u.supplied.offered, key) {
 				return text + ", which its new configuration no longer has. To apply that, run: roundtable rollout"
 			}
 			return text + ", because another node has voted with it: " +
-				finalizerkey.TakenHint(u.Config().Manager.Home, key, finalizerkey.Keys(u.adopted.Template))
+				finalizerkey.InUseHint(u.Config().Manager.Home, key, finalizerkey.Keys(u.adopted.Template))
 		case u.Now().Sub(u.supplied.advancedAt) < keyCheckTimeout:
 		case standing == finalizerkey.Unknown:
 			return text + ", because the chain shows no votes, so it is unknown whether another node uses the key. " +
@@ -285,7 +285,7 @@ func (u *Updater) AllowFinalizer() ([]string, error) {
 		}
 	}
 	for _, key := range keys {
-		if err := finalizerkey.SetStanding(u.Config().Manager.Home, key, finalizerkey.Free); err != nil {
+		if err := finalizerkey.SetStatus(u.Config().Manager.Home, key, finalizerkey.Free); err != nil {
 			return nil, err
 		}
 		delete(u.supplied.watches, key)

@@ -95,8 +95,8 @@ func TestTheHolderGetsAFreeKeyByARollout(t *testing.T) {
 	}
 	s.Lease = fsm.Lease{Epoch: 1, Holder: "m1"}
 	got := u.planKeyRestart(s)
-	if u.checkDisk(); got || u.View().Offers == "" {
-		t.Errorf("the holder: got restart = %v and the offer %q, want only an offer", got, u.View().Offers)
+	if u.checkDisk(); got || u.View().OfferedConfig == "" {
+		t.Errorf("the holder: got restart = %v and the offer %q, want only an offer", got, u.View().OfferedConfig)
 	}
 }
 
@@ -144,8 +144,8 @@ func TestResetFreesNoKeyWhileTheNodeIsDown(t *testing.T) {
 	r := newIdleRig(t)
 	r.Template(blsLine)
 	u := r.prepare()
-	u.setStanding(blsKey, finalizerkey.Taken)
-	if keys, err := u.AllowFinalizer(); err == nil || u.standing(blsKey) != finalizerkey.Taken {
+	u.setStanding(blsKey, finalizerkey.InUse)
+	if keys, err := u.AllowFinalizer(); err == nil || u.standing(blsKey) != finalizerkey.InUse {
 		t.Errorf("got %q, %v and the standing %q, want a refusal", keys, err, u.standing(blsKey))
 	}
 }
@@ -154,7 +154,7 @@ func TestADeletedKeyOnlyNeedsARollout(t *testing.T) {
 	r := newIdleRig(t)
 	r.Template(blsLine)
 	u := r.prepare()
-	u.setStanding(blsKey, finalizerkey.Taken)
+	u.setStanding(blsKey, finalizerkey.InUse)
 	for template, want := range map[string]string{blsLine: "delete its line", "max-clients = 7": "roundtable rollout"} {
 		r.Template(template)
 		u.checkDisk()

@@ -82,7 +82,7 @@ func TestConfigMap(t *testing.T) {
 	held("there is no ConfigMap prod/nodeos")
 	api.Put(lines("no setting\n"))
 	held("node.config_map: line 2")
-	if v := r.home.View(); v.Offers != "" || v.Config != "" {
+	if v := r.home.View(); v.OfferedConfig != "" || v.Config != "" {
 		t.Errorf("before its first configuration: %+v", v)
 	}
 	api.Put(lines("agent-name = one\n"))
@@ -93,9 +93,9 @@ func TestConfigMap(t *testing.T) {
 
 	var took []time.Duration
 	for i := range 20 {
-		before, begun := r.home.View().Offers, time.Now()
+		before, begun := r.home.View().OfferedConfig, time.Now()
 		api.Put(lines("max-clients = " + strconv.Itoa(i+10) + "\n"))
-		noderig.Await(t, r.home, "a change", func(v operations.UpdaterView) bool { return v.Offers != "" && v.Offers != before })
+		noderig.Await(t, r.home, "a change", func(v operations.UpdaterView) bool { return v.OfferedConfig != "" && v.OfferedConfig != before })
 		took = append(took, time.Since(begun))
 	}
 	slices.Sort(took)
@@ -103,7 +103,7 @@ func TestConfigMap(t *testing.T) {
 	if took[len(took)-1] > time.Second {
 		t.Error("a change is offered late")
 	}
-	good := r.home.View().Offers
+	good := r.home.View().OfferedConfig
 	if err := r.home.Become(t.Context(), "", good, quiet); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestConfigMap(t *testing.T) {
 	up()
 	r.followed(state)
 	r.Until("started without the API server", running)
-	if v := r.home.View(); v.Config != good || v.Offers != "" || !strings.Contains(ini(), "max-clients = 29") {
+	if v := r.home.View(); v.Config != good || v.OfferedConfig != "" || !strings.Contains(ini(), "max-clients = 29") {
 		t.Errorf("without the API server: %+v\n%s", v, ini())
 	}
 }
@@ -166,8 +166,8 @@ func TestFromAFileToAConfigMap(t *testing.T) {
 		now.Node.ConfigMapKey = key
 		r.home.Configure(&now)
 		noderig.Await(t, r.home, key, func(v operations.UpdaterView) bool {
-			conf, err := r.home.configOf(v.Offers)
-			return v.Offers != "" && err == nil && conf.Template == want
+			conf, err := r.home.configOf(v.OfferedConfig)
+			return v.OfferedConfig != "" && err == nil && conf.Template == want
 		})
 		if file, _ := now.Template(); string(noderig.Must[[]byte](t)(os.ReadFile(file))) != want {
 			t.Errorf("the copy of %s has another text", key)

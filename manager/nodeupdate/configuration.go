@@ -236,9 +236,9 @@ type configIndex struct {
 
 	// From the last known state of the cluster:
 
-	Overlay  string `json:"overlay,omitempty"`  // the cluster's overlay
-	Overlaid uint64 `json:"overlaid,omitempty"` // raft index of the entry that set Overlay
-	Unproven bool   `json:"unproven,omitempty"` // Overlay has not been rolled out to all members yet
+	Overlay            string `json:"overlay,omitempty"`  // the cluster's overlay
+	OverlayRevision    uint64 `json:"overlaid,omitempty"` // raft index of the entry that set Overlay
+	OverlayUnconfirmed bool   `json:"unproven,omitempty"` // Overlay has not been rolled out to all members yet
 	// Others maps the other members' public finalizer keys to their owners. It is replaced as a whole.
 	Others map[string]string `json:"others,omitempty"`
 }

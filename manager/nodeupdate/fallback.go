@@ -25,7 +25,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	// A lease held by an earlier manager process does not count: the other members are then waiting for this node,
 	// which may have the newest blocks.
 	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
-	if _, busy := s.Working(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
+	if _, busy := s.OperationStopping(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
 		return
 	}
 	defer u.Node.Changing.Unlock()
@@ -92,7 +92,7 @@ func (u *Updater) missedRollbackConfig(s *fsm.State, st node.Status) string {
 		return ""
 	}
 	clusterReverted := k.Worked != k.Adopted && s.Homes[me].Config == k.Worked
-	if !clusterReverted || !slices.ContainsFunc(s.Remembered(), introducedIt) {
+	if !clusterReverted || !slices.ContainsFunc(s.KnownOperations(), introducedIt) {
 		return ""
 	}
 	u.writtenWhileDown = ""
@@ -107,10 +107,10 @@ func (u *Updater) previousOverlayConfig(s *fsm.State, st node.Status) string {
 	defer u.mu.Unlock()
 	conf := u.adopted
 	k := u.configs.configIndex
-	if !cannotStart(st) || k.Worked == k.Adopted || s.Cluster.Proven == nil || conf.Overlay != s.Cluster.Overlay {
+	if !cannotStart(st) || k.Worked == k.Adopted || s.Cluster.PreviousOverlay == nil || conf.Overlay != s.Cluster.Overlay {
 		return ""
 	}
-	conf.Overlay = *s.Cluster.Proven
+	conf.Overlay = *s.Cluster.PreviousOverlay
 	if conf.hash() == k.Before || conf.hash() == k.Refused {
 		return ""
 	}

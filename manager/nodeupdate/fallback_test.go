@@ -17,7 +17,7 @@ import (
 // unproved is a state with an overlay that has not been rolled out to any member.
 func unproved(overlay, before string) *fsm.State {
 	s := clusterSays(overlay, "")
-	s.Cluster.Proven = &before
+	s.Cluster.PreviousOverlay = &before
 	return s
 }
 
@@ -30,23 +30,23 @@ func TestAnUnprovenOverlayAtAStart(t *testing.T) {
 	h.follow(unproved("no-such-option = 7\n", ""))
 	h = noderig.Must[*Updater](t)(r.openHome())
 	v := h.View()
-	if v.Config != first || v.Offers == "" || noderig.Must[configuration](t)(h.configOf(v.Offers)).Overlay != "no-such-option = 7\n" {
+	if v.Config != first || v.OfferedConfig == "" || noderig.Must[configuration](t)(h.configOf(v.OfferedConfig)).Overlay != "no-such-option = 7\n" {
 		t.Errorf("started: %+v, first %s", v, first)
 	}
 	r.Template("agent-name = two\n")
 	h = noderig.Must[*Updater](t)(r.openHome())
-	both := h.View().Offers
-	if now := noderig.Must[configuration](t)(h.configOf("")); now.Overlay != "" || now.hash() == first || both == "" || both == v.Offers {
+	both := h.View().OfferedConfig
+	if now := noderig.Must[configuration](t)(h.configOf("")); now.Overlay != "" || now.hash() == first || both == "" || both == v.OfferedConfig {
 		t.Errorf("a template at a start: %+v, %+v", now, h.View())
 	}
 	h.follow(clusterSays("no-such-option = 7\n", "")) // rolled out
 	h = noderig.Must[*Updater](t)(r.openHome())
-	if v := h.View(); v.Config != both || v.Offers != "" {
+	if v := h.View(); v.Config != both || v.OfferedConfig != "" {
 		t.Errorf("when it is proved: %+v, want %s", v, both)
 	}
 	h.follow(unproved("", "no-such-option = 7\n"))
 	h = noderig.Must[*Updater](t)(r.openHome())
-	if v := h.View(); v.Config != both || v.Offers == "" {
+	if v := h.View(); v.Config != both || v.OfferedConfig == "" {
 		t.Errorf("one that is taken away, unproved: %+v", v)
 	}
 }
@@ -70,15 +70,15 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 	h.startWithFallback(t.Context(), clusterSays("", "")) // there is no other configuration
 	r.Template("agent-name = two\n")
 	h.checkDisk()
-	good := h.View().Offers
+	good := h.View().OfferedConfig
 	holds, works := clusterSays("", ""), clusterSays("", "")
 	holds.Lease = fsm.Lease{Epoch: 1, Holder: "m1"}
-	works.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestart, Roll: &fsm.Roll{}, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepRestart, Parts: []fsm.Part{{Member: "m1"}}}}}}
+	works.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestart, Roll: &fsm.Roll{}, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepRestart, Assignments: []fsm.Assignment{{Member: "m1"}}}}}}
 	h.startWithFallback(t.Context(), holds)
 	h.startWithFallback(t.Context(), works)
 	h.follow(clusterSays("", good))
 	h.startWithFallback(t.Context(), clusterSays("", good))
-	if v := h.View(); v.Config != bad || v.Offers != good || good == "" {
+	if v := h.View(); v.Config != bad || v.OfferedConfig != good || good == "" {
 		t.Fatalf("given what it must not be given: %+v", v)
 	}
 	h.follow(clusterSays("", ""))
@@ -90,7 +90,7 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 		h.startWithFallback(t.Context(), holds) // has no effect on a node that is just starting, so it is repeated, as in run
 		return false
 	})
-	if v := h.View(); v.Config != good || v.Offers != "" {
+	if v := h.View(); v.Config != good || v.OfferedConfig != "" {
 		t.Errorf("%+v", v)
 	}
 
@@ -98,7 +98,7 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 	h.startWithFallback(t.Context(), clusterSays("", ""))
 	r.Template("agent-name = three\n")
 	h.checkDisk()
-	third := h.View().Offers
+	third := h.View().OfferedConfig
 	refused, died := &node.Exit{Cause: node.CauseConfig, Code: 254}, &node.Exit{Cause: node.CauseKilled, Code: -1}
 	for _, st := range []node.Status{
 		{State: node.StateRunning}, {State: node.StateStarting, LastExit: refused}, {State: node.StateStopped, LastExit: refused}, {State: node.StateFailed, LastExit: died},
@@ -130,7 +130,7 @@ func TestALinkThatLeadsNowhere(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.Up()
-	if v := r.home.View(); v.Runs != "genesis" {
+	if v := r.home.View(); v.StartedTag != "genesis" {
 		t.Fatalf("%+v", v)
 	}
 	link := filepath.Join(r.Cfg.Manager.Home, "current")
@@ -141,14 +141,14 @@ func TestALinkThatLeadsNowhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Supervisor.Kill()
-	noderig.Await(t, r.home, "nothing runs", func(v operations.UpdaterView) bool { return v.Runs == "" && v.Tag == "v9" })
+	noderig.Await(t, r.home, "nothing runs", func(v operations.UpdaterView) bool { return v.StartedTag == "" && v.Tag == "v9" })
 	if err := r.home.Become(t.Context(), "", "", quiet); err == nil {
 		t.Error("what current names is not there, and yet it was started")
 	}
 	if err := r.home.Become(t.Context(), "genesis", "", quiet); err != nil {
 		t.Fatal(err)
 	}
-	if v := r.home.View(); v.Tag != "genesis" || v.Runs != "genesis" || r.Supervisor.Status().State != node.StateRunning {
+	if v := r.home.View(); v.Tag != "genesis" || v.StartedTag != "genesis" || r.Supervisor.Status().State != node.StateRunning {
 		t.Errorf("%+v, %s", v, r.Supervisor.Status())
 	}
 }

@@ -36,7 +36,7 @@ func TestAnothersFinalizerKey(t *testing.T) {
 	h.follow(withKey("m1"))
 	r.Template(blsLine)
 	h.checkDisk()
-	own := h.View().Offers
+	own := h.View().OfferedConfig
 	if own == "" {
 		t.Fatal("a key that nobody else has is not offered")
 	}
@@ -45,7 +45,7 @@ func TestAnothersFinalizerKey(t *testing.T) {
 		h.checkDisk()
 	}
 	alarms := r.Alarms()
-	if v := h.View(); v.Offers != "" || len(alarms) != 1 || !strings.HasPrefix(alarms[0], "config m1: "+rejectedPrefix) || !strings.Contains(alarms[0], blsKey+" is the finalizer key of m2") || strings.Contains(alarms[0], "PVT") {
+	if v := h.View(); v.OfferedConfig != "" || len(alarms) != 1 || !strings.HasPrefix(alarms[0], "config m1: "+rejectedPrefix) || !strings.Contains(alarms[0], blsKey+" is the finalizer key of m2") || strings.Contains(alarms[0], "PVT") {
 		t.Errorf("%+v, alarms %q", v, alarms)
 	}
 	if err := h.Become(t.Context(), "", own, quiet); !node.IsConfigError(err) { // there is no node to stop
@@ -61,11 +61,11 @@ func TestAnothersFinalizerKey(t *testing.T) {
 	}
 	h = noderig.Must[*Updater](t)(r.openHome())
 	p := noderig.Must[node.Program](t)(h.Program(t.Context()))
-	if err := h.Prepare(t.Context(), p); !node.IsConfigError(err) || len(*h.finalizers.Load()) != 0 || h.View().Runs != "" {
+	if err := h.Prepare(t.Context(), p); !node.IsConfigError(err) || len(*h.finalizers.Load()) != 0 || h.View().StartedTag != "" {
 		t.Errorf("started: %v, keys %q, %+v", err, *h.finalizers.Load(), h.View())
 	}
 	h.follow(withKey())
-	if err := h.Prepare(t.Context(), p); err != nil || !slices.Equal(*h.finalizers.Load(), []string{blsKey}) || h.View().Runs != "genesis" {
+	if err := h.Prepare(t.Context(), p); err != nil || !slices.Equal(*h.finalizers.Load(), []string{blsKey}) || h.View().StartedTag != "genesis" {
 		t.Errorf("when nobody else has it: %v, keys %q, %+v", err, *h.finalizers.Load(), h.View())
 	}
 	if len(h.configs.Others) != 0 || !noderig.Must[*configs](t)(openConfigs(h.configs.dir)).same(h.configs.configIndex) {
@@ -142,7 +142,7 @@ func TestANodeWithAnothersKeyIsStopped(t *testing.T) {
 	stopped()
 	r.Template("agent-name = other\n")
 	runs("another template")
-	noderig.Await(t, r.home, "adopted", func(v operations.UpdaterView) bool { return v.Offers == "" })
+	noderig.Await(t, r.home, "adopted", func(v operations.UpdaterView) bool { return v.OfferedConfig == "" })
 	if keys := *r.home.finalizers.Load(); len(keys) != 0 {
 		t.Errorf("%q", keys)
 	}

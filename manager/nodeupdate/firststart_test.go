@@ -29,7 +29,7 @@ func TestTheFirstStartHasTheOverlay(t *testing.T) {
 	if ini := files.Read(t, filepath.Join(r.Cfg.Node.ConfigDir, "config.ini")); !strings.Contains(ini, line) {
 		t.Errorf("got this config.ini, want it to have %q:\n%s", line, ini)
 	}
-	if v, starts := r.home.View(), r.Supervisor.Status().Starts; v.Offers != "" || starts != 1 {
+	if v, starts := r.home.View(), r.Supervisor.Status().Starts; v.OfferedConfig != "" || starts != 1 {
 		t.Errorf("got %+v after %d starts, want one start and nothing to roll out", v, starts)
 	}
 }

@@ -66,7 +66,7 @@ func TestNoFolderOfDataIsReplacedByAnEmptyOne(t *testing.T) {
 			r.Template(keepsEverything + option + " = elsewhere\n")
 			u.checkDisk()
 			wantRefusal(t, errors.New(u.problem), option)
-			if got := u.View().Offers; got != "" {
+			if got := u.View().OfferedConfig; got != "" {
 				t.Errorf("got the offer %s, want no rollout", got)
 			}
 			if got := r.prepare().View().Config; got != before {
@@ -148,7 +148,7 @@ func TestAFolderMayChangeIfNothingIsLeftBehind(t *testing.T) {
 		"the files were moved after the change had failed": func(r *rig, u *Updater, disk string) {
 			r.move(r.blocks(), disk)
 			u.checkDisk()
-			u.follow(clusterSays("", u.View().Offers))
+			u.follow(clusterSays("", u.View().OfferedConfig))
 		},
 		"an earlier release made the change": func(r *rig, u *Updater, disk string) {
 			r.forgetFolders(u)
@@ -168,7 +168,7 @@ func TestAFolderMayChangeIfNothingIsLeftBehind(t *testing.T) {
 func TestAnOverlayAppliesOnceTheFilesAreMoved(t *testing.T) {
 	r, u := newRigWithData(t)
 	s := clusterSays("blocks-dir = moved\n", "")
-	s.Cluster.Proven = new("")
+	s.Cluster.PreviousOverlay = new("")
 	u.follow(s)
 	wantBlocksIn(t, r.prepare(), r.blocks())
 	moved := filepath.Join(r.Cfg.Node.DataDir, "moved")
@@ -281,7 +281,7 @@ func TestAnEmptiedTemplateIsNotRolledOut(t *testing.T) {
 	for text, wantOffer := range map[string]bool{"": false, "\ufeff \r\n": false, "# no settings\n": true} {
 		r.File("nodeos.ini", text)
 		u.checkDisk()
-		if got := u.View().Offers != ""; got != wantOffer {
+		if got := u.View().OfferedConfig != ""; got != wantOffer {
 			t.Errorf("%q: got an offer: %v, want %v; the problem is %q", text, got, wantOffer, u.problem)
 		}
 	}

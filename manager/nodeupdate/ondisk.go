@@ -17,7 +17,7 @@ func (u *Updater) checkDisk() {
 
 	previous := u.onDisk
 	acceptedOverlay := u.overlaid
-	u.overlaid = u.configs.Overlaid
+	u.overlaid = u.configs.OverlayRevision
 	reject := func(cause fsm.Cause, text string) {
 		u.onDisk = ""
 		if u.adopted.Overlay != u.configs.Overlay { // do not report the overlay as applied

@@ -43,11 +43,11 @@ func TestRejectedOverlayIsNotReported(t *testing.T) {
 	s := clusterSays("max-clients = 7\n", "")
 	h.follow(s)
 	r.Template("no setting\n")
-	if h.checkDisk(); h.View().Overlaid != 0 {
+	if h.checkDisk(); h.View().OverlayRevision != 0 {
 		t.Errorf("with a broken template: %+v", h.View())
 	}
 	r.Template("")
-	if h.checkDisk(); h.View().Overlaid != s.Cluster.Overlaid || h.View().Offers == "" {
+	if h.checkDisk(); h.View().OverlayRevision != s.Cluster.OverlayRevision || h.View().OfferedConfig == "" {
 		t.Errorf("with a good one: %+v", h.View())
 	}
 }

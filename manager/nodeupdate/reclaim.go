@@ -20,7 +20,7 @@ func (u *Updater) ReclaimVersions(dir string) (removed string, err error) {
 	before := u.configs.Version
 	u.mu.Unlock()
 	me := s.Homes[u.Config().Manager.ID]
-	tags, err := u.versions.Retain(0, before, me.Tag, me.Runs.Tag, u.Config().Node.Path)
+	tags, err := u.versions.Retain(0, before, me.Tag, me.Reported.Tag, u.Config().Node.Path)
 	if len(tags) > 0 {
 		removed = "old versions of nodeos: " + strings.Join(tags, " ")
 	}

@@ -51,7 +51,7 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 			}
 			u.removed.registered, u.removed.active = tc.registered, tc.active
 			u.checkDisk()
-			offered, alarms := u.View().Offers != "", strings.Join(r.Alarms(), "\n")
+			offered, alarms := u.View().OfferedConfig != "", strings.Join(r.Alarms(), "\n")
 			if offered != (tc.alarm == "") || !strings.Contains(alarms, tc.alarm) || strings.Contains(alarms, "PVT") {
 				t.Errorf("got offered = %v with alarms %q, want the alarm %q", offered, alarms, tc.alarm)
 			}
@@ -79,8 +79,8 @@ func TestAnEarlierReleasesKeyMovesToTheKeyFile(t *testing.T) {
 	template, _, err := u.template()
 	inTemplate := slices.Contains(finalizerkey.Keys(template), blsKey)
 	inFile := fsutil.IsPresent(filepath.Join(r.Cfg.Manager.Home, finalizerkey.File))
-	if err != nil || inTemplate || !inFile || u.View().Offers == "" {
+	if err != nil || inTemplate || !inFile || u.View().OfferedConfig == "" {
 		t.Errorf("got in template = %v, in file = %v, offer %q, %v; want the key only in the file, and an offer",
-			inTemplate, inFile, u.View().Offers, err)
+			inTemplate, inFile, u.View().OfferedConfig, err)
 	}
 }

@@ -66,8 +66,8 @@ func TestKeysOfARemoteSigner(t *testing.T) {
 	state.set(clusterSays("", ""), false)
 	r.follows(state)
 	k.Import("bp", second)
-	v := noderig.Await(t, r.home, "offered", func(v operations.UpdaterView) bool { return v.Offers != "" })
-	if err := r.home.Become(t.Context(), "", v.Offers, quiet); err != nil {
+	v := noderig.Await(t, r.home, "offered", func(v operations.UpdaterView) bool { return v.OfferedConfig != "" })
+	if err := r.home.Become(t.Context(), "", v.OfferedConfig, quiet); err != nil {
 		t.Fatal(err)
 	}
 	providers(first, second)

@@ -35,7 +35,7 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (summary strin
 		return u.Snapshot(ctx)
 	}
 	view := u.View()
-	order := operations.UpgradeSnapshot{From: cmp.Or(view.Runs, view.Tag), To: tag,
+	order := operations.UpgradeSnapshot{From: cmp.Or(view.StartedTag, view.Tag), To: tag,
 		Rebuild: u.compatibilityOf(ctx, tag) == incompatible}
 	obstacle := u.awaitFinality(ctx)
 	switch {

@@ -33,13 +33,13 @@ const (
 
 // runRecord records the node's runs. A setup is a version plus a configuration; its program is tracked separately.
 type runRecord struct {
-	Setup    string    `json:"setup"`              // the setup at the last start
-	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
-	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which counts as proven
+	Setup        string    `json:"setup"`              // the setup at the last start
+	LastStable   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
+	LastStableAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which counts as proven
 
-	Program       program `json:"program,omitzero"`        // the program that Setup ran
-	ProvenProgram program `json:"proven_program,omitzero"` // the program that Proven ran
-	ExePath       string  `json:"exe_path,omitempty"`      // executable of the last running nodeos
+	Program           program `json:"program,omitzero"`        // the program that Setup ran
+	LastStableProgram program `json:"proven_program,omitzero"` // the program that Proven ran
+	ExePath           string  `json:"exe_path,omitempty"`      // executable of the last running nodeos
 
 	// Tried is the last setup that signed a window of blocks, or was exempt from doing so. Untried is set while the
 	// node runs a different setup.
@@ -56,8 +56,8 @@ type runRecord struct {
 	Passed       bool      `json:"passed,omitempty"` // Setup has been proven at least once
 }
 
-func (r *runRecord) proven() bool {
-	return r.Proven == r.Setup && !r.Program.differsFrom(r.ProvenProgram)
+func (r *runRecord) isStable() bool {
+	return r.LastStable == r.Setup && !r.Program.differsFrom(r.LastStableProgram)
 }
 
 // start records the setup of a node that is being started, or taken over while running. It is called again when more is
@@ -66,10 +66,10 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
 		r.Setup = setup
-		r.Proven = setup
+		r.LastStable = setup
 	case r.Setup != setup || p.differsFrom(r.Program):
 		next := runRecord{
-			Setup: setup, Proven: r.Proven, ProvenProgram: r.ProvenProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
+			Setup: setup, LastStable: r.LastStable, LastStableProgram: r.LastStableProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
 			Began: now, ExePath: r.ExePath,
 		}
 		if !r.Untried {
@@ -87,8 +87,8 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 		*r = next
 	}
 	r.Program = p.mergedWith(r.Program)
-	if r.proven() {
-		r.ProvenProgram = r.Program.mergedWith(r.ProvenProgram)
+	if r.isStable() {
+		r.LastStableProgram = r.Program.mergedWith(r.LastStableProgram)
 	}
 }
 
@@ -98,24 +98,24 @@ func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashReportWindow {
 		exit.Detail = "" // keep reports small
 		r.Crashed, r.Exit = exit.At, exit.String()
-		if r.proven() {
-			r.Proven = ""
+		if r.isStable() {
+			r.LastStable = ""
 			r.Passed = true
 		}
 	}
-	r.Ended, r.Untried = exit.At, r.Untried || !r.proven()
+	r.Ended, r.Untried = exit.At, r.Untried || !r.isStable()
 }
 
 // report returns the record's summary. readyAt is when the running node will count as proven, or zero if it is not
 // running.
 func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
-	s.Unproven = !r.proven()
-	if s.Unproven && !readyAt.IsZero() {
+	s.NotYetStable = !r.isStable()
+	if s.NotYetStable && !readyAt.IsZero() {
 		s.ReadyAt = readyAt.UnixMilli()
-	} else if !s.Unproven && now.Sub(r.ProvenAt) < readyReportWindow {
-		s.ReadyAt = r.ProvenAt.UnixMilli()
+	} else if !s.NotYetStable && now.Sub(r.LastStableAt) < readyReportWindow {
+		s.ReadyAt = r.LastStableAt.UnixMilli()
 	}
-	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashReportWindow) {
+	if !r.Crashed.IsZero() && (s.NotYetStable || now.Sub(r.Crashed) < crashReportWindow) {
 		s.CrashedAt = r.Crashed.UnixMilli()
 		s.Exit = r.Exit
 		s.Early = !r.Passed
@@ -177,7 +177,7 @@ func (u *Updater) observeStart(p program) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.countCrashes(u.nodeStatus())
-	s.record.start(view.Runs+" "+view.Config, p, u.Now())
+	s.record.start(view.StartedTag+" "+view.Config, p, u.Now())
 	s.report = s.record.report(time.Time{}, u.Now())
 }
 
@@ -217,10 +217,10 @@ func (u *Updater) observeRun() runRecord {
 	view, _ := u.Node.Monitor.View()
 	minReady := u.Config().MinReady(view.DB.Used)
 	readyAt := st.Since.Add(minReady)
-	if !r.proven() && !u.Now().Before(readyAt) {
-		r.Proven = r.Setup
-		r.ProvenProgram = r.Program
-		r.ProvenAt = u.Now()
+	if !r.isStable() && !u.Now().Before(readyAt) {
+		r.LastStable = r.Setup
+		r.LastStableProgram = r.Program
+		r.LastStableAt = u.Now()
 	}
 	u.recordProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
@@ -236,12 +236,12 @@ func (u *Updater) observeRun() runRecord {
 // node is already proven.
 func (u *Updater) recordProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
-	if (!r.Untried && r.proven()) || (!known && !waived) {
+	if (!r.Untried && r.isStable()) || (!known && !waived) {
 		return
 	}
 	passed := waived || trial.Passed(s, u.Config().Manager.ID, started.UnixMilli())
 	if passed && r.Untried {
-		r.ProvenAt = u.Now()
+		r.LastStableAt = u.Now()
 	}
 	r.Untried = !passed
 }

@@ -34,11 +34,11 @@ func TestWhatCountsAsACrash(t *testing.T) {
 			r.end(e)
 			r.start("new", program{}, began)
 		}
-		if got := r.report(time.Time{}, began); got.Failing() != c.want || got.Early != c.want || !got.Unproven {
+		if got := r.report(time.Time{}, began); got.Failing() != c.want || got.Early != c.want || !got.NotYetStable {
 			t.Errorf("%s: got %+v, want unproven, and failing %t", name, got, c.want)
 		}
 		r.start("old", program{}, began)
-		if got := r.report(time.Time{}, began); got.Unproven || got.CrashedAt != 0 {
+		if got := r.report(time.Time{}, began); got.NotYetStable || got.CrashedAt != 0 {
 			t.Errorf("%s, after the rollback: got %+v, want a proven node", name, got)
 		}
 		r.end(exit(node.CauseSIGSEGV, 0))
@@ -66,10 +66,10 @@ func TestAReplacedProgramIsAChange(t *testing.T) {
 			return r.report(time.Time{}, now)
 		}
 		run(c.before)
-		if got := run(c.after); got.Unproven != c.want || got.Untried != c.want || r.NewProgramAt.IsZero() == c.want {
+		if got := run(c.after); got.NotYetStable != c.want || got.Untried != c.want || r.NewProgramAt.IsZero() == c.want {
 			t.Errorf("%s: got %+v, want a change: %t", name, got, c.want)
 		}
-		if got := run(old); got.Unproven || got.Untried {
+		if got := run(old); got.NotYetStable || got.Untried {
 			t.Errorf("%s, with the old program back: got %+v, want a proven node", name, got)
 		}
 	}
@@ -110,5 +110,5 @@ func TestACrashOutlastsTheNodeAndTheManager(t *testing.T) {
 	conf := *r.Cfg
 	conf.Upgrade.MinReady = 0
 	r.home.Configure(&conf)
-	poll.True(t, time.Minute, "the node has proved itself", func() bool { return !r.home.Stability().Unproven })
+	poll.True(t, time.Minute, "the node has proved itself", func() bool { return !r.home.Stability().NotYetStable })
 }

@@ -32,7 +32,7 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		// Clear the previously running version, since a switch to another version can fix this error.
-		u.publishView(func(view *operations.UpdaterView) { view.Runs = "" })
+		u.publishView(func(view *operations.UpdaterView) { view.StartedTag = "" })
 		return node.Program{}, err
 	}
 	u.refresh()
@@ -140,7 +140,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		return err
 	}
 	u.publishView(func(v *operations.UpdaterView) {
-		v.Runs = u.starting.Tag
+		v.StartedTag = u.starting.Tag
 		v.Config = u.configs.Adopted
 	})
 	u.observeStart(started)

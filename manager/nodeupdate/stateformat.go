@@ -44,7 +44,7 @@ type versionPair struct {
 // compatibilityOf tests a version's compatibility with the node's state. The last result is cached, so that a switch
 // reuses the result from staging. After a manager restart the test is repeated.
 func (u *Updater) compatibilityOf(ctx context.Context, tag string) stateCompatibility {
-	from := u.View().Runs
+	from := u.View().StartedTag
 	if u.wasReplaced(from) {
 		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag,
 			logkey.Err, errProgramReplaced)

@@ -215,7 +215,7 @@ func (u *Updater) open() error {
 	current := u.currentVersion()
 	withOverlay := previous
 	withOverlay.Overlay = overlay
-	if u.configs.Unproven && previousErr == nil && len(u.movedAhead(withOverlay, current)) == 0 {
+	if u.configs.OverlayUnconfirmed && previousErr == nil && len(u.movedAhead(withOverlay, current)) == 0 {
 		overlay = previous.Overlay // a rollout will apply the new overlay
 	}
 	u.rescueGeneratedKey()
@@ -324,12 +324,12 @@ func (u *Updater) publishView(change func(*operations.UpdaterView)) {
 	if next.Config == "" {
 		next.Config = u.configs.Adopted
 	}
-	next.Offers = ""
-	next.Overlaid = u.overlaid
+	next.OfferedConfig = ""
+	next.OverlayRevision = u.overlaid
 	// Report the on-disk configuration as pending even if it failed here, so that an operator sees that it is still
 	// there and can retry it.
 	if u.onDisk != u.configs.Adopted {
-		next.Offers = u.onDisk
+		next.OfferedConfig = u.onDisk
 	}
 	if next != old {
 		u.view.Store(next)

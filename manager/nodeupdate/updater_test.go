@@ -26,8 +26,8 @@ import (
 // clusterSays is a state with the fields that an updater uses.
 func clusterSays(overlay, refused string) *fsm.State {
 	s := fsm.New()
-	s.Cluster.Overlay, s.Cluster.Overlaid = overlay, uint64(len(overlay))
-	s.Homes = map[string]fsm.Home{"m1": {Refused: refused}, "m2": {Refused: "someone else's"}}
+	s.Cluster.Overlay, s.Cluster.OverlayRevision = overlay, uint64(len(overlay))
+	s.Homes = map[string]fsm.Home{"m1": {RefusedConfig: refused}, "m2": {RefusedConfig: "someone else's"}}
 	return s
 }
 
@@ -36,7 +36,7 @@ func TestAnotherConfigurationIsOffered(t *testing.T) {
 	r := newRig(t)
 	h := noderig.Must[*Updater](t)(r.openHome())
 	first := h.View().Config
-	if h.View().Offers != "" || len(first) != 16 {
+	if h.View().OfferedConfig != "" || len(first) != 16 {
 		t.Fatalf("%+v", h.View())
 	}
 	offer := func(what string, change func()) string {
@@ -45,20 +45,20 @@ func TestAnotherConfigurationIsOffered(t *testing.T) {
 		change()
 		h.checkDisk()
 		v := h.View()
-		if v.Config != first || v.Offers == first {
+		if v.Config != first || v.OfferedConfig == first {
 			t.Errorf("%s: %+v", what, v)
 		}
-		if v.Offers != "" {
+		if v.OfferedConfig != "" {
 			select {
 			case <-changed:
 			default:
 				t.Errorf("%s: nobody was told", what)
 			}
-			if _, err := h.configOf(v.Offers); err != nil {
+			if _, err := h.configOf(v.OfferedConfig); err != nil {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		return v.Offers
+		return v.OfferedConfig
 	}
 	if got := offer("a comment", func() { r.Template("# another comment\nagent-name=one # the same\n") }); got != "" {
 		t.Error("a comment is offered, and so stops all nodes")
@@ -74,7 +74,7 @@ func TestAnotherConfigurationIsOffered(t *testing.T) {
 	}); got == "" || got == second {
 		t.Errorf("another overlay: %q", got)
 	}
-	if of := h.View().Overlaid; of != uint64(len("max-clients = 7\n")) {
+	if of := h.View().OverlayRevision; of != uint64(len("max-clients = 7\n")) {
 		t.Errorf("the offer is said to be with the overlay of entry %d", of)
 	}
 	if got := offer("arguments", func() {
@@ -119,23 +119,23 @@ func TestAnotherConfigurationIsOffered(t *testing.T) {
 
 	// A starting manager adopts the configuration on disk unless it is invalid or has failed before.
 	h = noderig.Must[*Updater](t)(r.openHome())
-	if v := h.View(); v.Config != first || v.Offers != "" {
+	if v := h.View(); v.Config != first || v.OfferedConfig != "" {
 		t.Errorf("started without a template: %+v", v)
 	}
 	r.Template("agent-name = three\n")
 	h = noderig.Must[*Updater](t)(r.openHome())
 	third := h.View().Config
-	if third == first || h.View().Offers != "" || h.configs.Before != first {
+	if third == first || h.View().OfferedConfig != "" || h.configs.Before != first {
 		t.Errorf("started with another template: %+v", h.View())
 	}
 	first = third // now the running one
 	refused := offer("a bad one", func() { r.Template("agent-name = four\n") })
-	if !slices.Equal([]string{refused}, []string{h.View().Offers}) || refused == "" {
+	if !slices.Equal([]string{refused}, []string{h.View().OfferedConfig}) || refused == "" {
 		t.Fatal("not offered")
 	}
 	h.follow(clusterSays("", refused))
 	h = noderig.Must[*Updater](t)(r.openHome())
-	if v := h.View(); v.Config != third || v.Offers != refused {
+	if v := h.View(); v.Config != third || v.OfferedConfig != refused {
 		t.Errorf("started with what failed before: %+v", v)
 	}
 	if got := offer("another again", func() { r.Template("agent-name = five\n") }); got == "" || got == refused {
@@ -224,7 +224,7 @@ func TestBecome(t *testing.T) {
 		t.Helper()
 		v := h.View()
 		link, err := os.Readlink(filepath.Join(r.Cfg.Manager.Home, "current"))
-		if v.Tag != tag || v.Runs != tag || err != nil || link != "versions/"+tag || r.Supervisor.Status().Tag != tag || r.Supervisor.Status().State != node.StateRunning {
+		if v.Tag != tag || v.StartedTag != tag || err != nil || link != "versions/"+tag || r.Supervisor.Status().Tag != tag || r.Supervisor.Status().State != node.StateRunning {
 			t.Errorf("it is not %s: %+v, current -> %s, %s", tag, v, link, r.Supervisor.Status())
 		}
 	}
@@ -293,37 +293,37 @@ func TestBecome(t *testing.T) {
 	// A configuration that gives a valid config.ini, but that nodeos refuses.
 	r.Template("agent-name = two\nno-such-option = 1\n")
 	h.checkDisk()
-	bad := h.View().Offers
+	bad := h.View().OfferedConfig
 	if err := h.Become(ctx, "", bad, quiet); bad == "" || err == nil || !strings.Contains(err.Error(), "no-such-option") {
 		t.Errorf("a bad configuration %q: %v", bad, err)
 	}
-	if v := h.View(); v.Config != bad || v.Offers != "" {
+	if v := h.View(); v.Config != bad || v.OfferedConfig != "" {
 		t.Errorf("with a bad configuration: %+v", v)
 	}
 	if err := h.Become(ctx, "", first, quiet); err != nil {
 		t.Fatal(err)
 	}
 	h.follow(clusterSays("", bad))
-	if v := h.View(); v.Config != first || v.Offers != bad {
+	if v := h.View(); v.Config != first || v.OfferedConfig != bad {
 		t.Errorf("back: %+v", v)
 	}
 	// After a crash the node returns with the adopted configuration, whatever is on disk.
 	r.Template("agent-name = three\n")
 	h.checkDisk()
-	good := h.View().Offers
+	good := h.View().OfferedConfig
 	restarts := r.Supervisor.Status().Restarts
 	r.Supervisor.Kill()
 	r.Until("killed", func() bool {
 		st := r.Supervisor.Status()
 		return st.State == node.StateRunning && st.Restarts > restarts
 	})
-	if v := h.View(); v.Config != first || v.Offers != good || good == "" {
+	if v := h.View(); v.Config != first || v.OfferedConfig != good || good == "" {
 		t.Errorf("after a crash of the node: %+v", v)
 	}
 	if err := h.Become(ctx, "", good, quiet); err != nil {
 		t.Fatal(err)
 	}
-	if v := h.View(); v.Config != good || v.Offers != "" {
+	if v := h.View(); v.Config != good || v.OfferedConfig != "" {
 		t.Errorf("with the good one: %+v", v)
 	}
 	is("genesis")
@@ -360,13 +360,13 @@ func TestABrokenVersionIsNoCrash(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "colour: unknown key") || r.Supervisor.Status().LastExit.Cause != node.CauseCannotStart {
 		t.Errorf("%v, %s", err, r.Supervisor.Status())
 	}
-	if v := r.home.View(); v.Tag != "v2.0.0" || v.Runs != "" {
+	if v := r.home.View(); v.Tag != "v2.0.0" || v.StartedTag != "" {
 		t.Errorf("%+v", v)
 	}
 	if err := r.home.Become(t.Context(), "genesis", "", quiet); err != nil {
 		t.Fatal(err)
 	}
-	if v := r.home.View(); v.Tag != "genesis" || v.Runs != "genesis" {
+	if v := r.home.View(); v.Tag != "genesis" || v.StartedTag != "genesis" {
 		t.Errorf("%+v", v)
 	}
 }
@@ -406,7 +406,7 @@ func TestACrashWhileSwitchingLeavesAHomeThatBoots(t *testing.T) {
 			t.Errorf("killed at %d, %s: %v", n, out, err)
 		}
 		ini := string(noderig.Must[[]byte](t)(os.ReadFile(filepath.Join(r.Cfg.Node.ConfigDir, "config.ini"))))
-		if !strings.Contains(ini, "agent-name = two") || h.View().Offers != "" {
+		if !strings.Contains(ini, "agent-name = two") || h.View().OfferedConfig != "" {
 			t.Errorf("killed at %d, %s: %+v, config.ini:\n%s", n, out, h.View(), ini)
 		}
 		if err := h.switchTo(noderig.Must[version](t)(h.version("v1.9.0")), h.adopted); err != nil || h.View().Tag != "v1.9.0" {

@@ -192,9 +192,9 @@ func (u *Updater) follow(s *fsm.State) bool {
 	home := s.Homes[me]
 	err := u.configs.update(func(k *configIndex) {
 		k.Overlay = s.Cluster.Overlay
-		k.Overlaid = s.Cluster.Overlaid
-		k.Unproven = s.Cluster.Proven != nil
-		k.Refused = home.Refused
+		k.OverlayRevision = s.Cluster.OverlayRevision
+		k.OverlayUnconfirmed = s.Cluster.PreviousOverlay != nil
+		k.Refused = home.RefusedConfig
 		k.Others = othersKeys(s, me)
 		if k.Linked == "" || k.Linked != home.Tag { // otherwise it is what a switch by hand replaces
 			k.Linked = u.View().Tag
@@ -208,7 +208,7 @@ func (u *Updater) follow(s *fsm.State) bool {
 	if !before.same(after) {
 		u.publishView(func(*operations.UpdaterView) {})
 	}
-	overlayChanged := before.Overlaid != after.Overlaid || before.Overlay != after.Overlay
+	overlayChanged := before.OverlayRevision != after.OverlayRevision || before.Overlay != after.Overlay
 	return overlayChanged || !maps.Equal(before.Others, after.Others)
 }
 
@@ -225,9 +225,9 @@ func (u *Updater) cleanUp(s *fsm.State) {
 	u.mu.Lock()
 	before := u.configs.Version
 	me := s.Homes[u.Config().Manager.ID]
-	err := u.configs.prune(u.onDisk, me.Config, me.Runs.Config, me.Runs.Offers)
+	err := u.configs.prune(u.onDisk, me.Config, me.Reported.Config, me.Reported.OfferedConfig)
 	u.mu.Unlock()
-	removed, retainErr := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Runs.Tag, u.Config().Node.Path)
+	removed, retainErr := u.versions.Retain(u.Config().Upgrade.Keep, before, me.Tag, me.Reported.Tag, u.Config().Node.Path)
 	if len(removed) > 0 {
 		u.Log.Info("old versions removed", "versions", strings.Join(removed, " "))
 	}

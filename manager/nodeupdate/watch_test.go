@@ -68,7 +68,7 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	offers := func(v operations.UpdaterView) bool { return v.Offers != "" }
+	offers := func(v operations.UpdaterView) bool { return v.OfferedConfig != "" }
 
 	// The state is ignored until it is known to be current; otherwise the overlay would seem to be gone.
 	replaced := filepath.Join(r.Cfg.Manager.Home, "nodeos.ini.new")
@@ -78,12 +78,12 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 	if err := os.Rename(replaced, r.Cfg.Node.ConfigTemplate); err != nil {
 		t.Fatal(err)
 	}
-	second := noderig.Await(t, h, "a template by rename", offers).Offers
+	second := noderig.Await(t, h, "a template by rename", offers).OfferedConfig
 	if conf := noderig.Must[configuration](t)(h.configOf(second)); conf.Overlay != "max-clients = 4\n" || conf.Template != "agent-name = other\n" {
 		t.Errorf("offered: %+v", conf)
 	}
 	state.set(clusterSays("max-clients = 5\n", ""), false)
-	third := noderig.Await(t, h, "an overlay", func(v operations.UpdaterView) bool { return offers(v) && v.Offers != second }).Offers
+	third := noderig.Await(t, h, "an overlay", func(v operations.UpdaterView) bool { return offers(v) && v.OfferedConfig != second }).OfferedConfig
 	if conf := noderig.Must[configuration](t)(h.configOf(third)); conf.Overlay != "max-clients = 5\n" {
 		t.Errorf("offered: %+v", conf)
 	}
@@ -92,12 +92,12 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 	next := *r.Cfg
 	next.Node.ConfigTemplate = r.File("elsewhere.ini", "agent-name = third\n")
 	h.Configure(&next)
-	fourth := noderig.Await(t, h, "another file", func(v operations.UpdaterView) bool { return offers(v) && v.Offers != third }).Offers
+	fourth := noderig.Await(t, h, "another file", func(v operations.UpdaterView) bool { return offers(v) && v.OfferedConfig != third }).OfferedConfig
 	if refused := noderig.Must[*configs](t)(openConfigs(h.configs.dir)).Refused; refused != third {
 		t.Errorf("what the state says that failed here is not kept: %q", refused)
 	}
 	r.File("elsewhere.ini", "agent-name = fourth\n")
-	noderig.Await(t, h, "a change of the other file", func(v operations.UpdaterView) bool { return offers(v) && v.Offers != fourth })
+	noderig.Await(t, h, "a change of the other file", func(v operations.UpdaterView) bool { return offers(v) && v.OfferedConfig != fourth })
 	if v := h.View(); v.Config != first {
 		t.Errorf("it was adopted without being asked for: %+v", v)
 	}
@@ -133,7 +133,7 @@ func TestTidy(t *testing.T) {
 	}
 	all := left()
 	s := clusterSays("", "")
-	s.Homes["m1"] = fsm.Home{Tag: "v1.0.2", Runs: fsm.Runs{Tag: "v1.0.3"}}
+	s.Homes["m1"] = fsm.Home{Tag: "v1.0.2", Reported: fsm.NodeReport{Tag: "v1.0.3"}}
 	h.cleanUp(s)
 	if left() != all {
 		t.Error("it tidied although nothing was switched: ", left())

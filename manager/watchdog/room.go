@@ -30,8 +30,8 @@ type spaceWatcher struct {
 }
 
 // check returns the spaces that are running out, worst first.
-func (d *spaceWatcher) check(now time.Time, all []Space) []health.Room {
-	var list []health.Room
+func (d *spaceWatcher) check(now time.Time, all []Space) []health.LowSpace {
+	var list []health.LowSpace
 	if d.trends == nil {
 		d.trends = map[string]*trend{}
 	}
@@ -51,11 +51,11 @@ func (d *spaceWatcher) check(now time.Time, all []Space) []health.Room {
 		if !tight && s.Left >= s.Size/warnDivisor && (full == 0 || full >= forecastHorizon) {
 			continue
 		}
-		list = append(list, health.Room{Dir: s.Dir, Left: s.Left >> 20, Size: s.Size >> 20, Full: int64(full.Seconds()), Tight: tight})
+		list = append(list, health.LowSpace{Dir: s.Dir, Left: s.Left >> 20, Size: s.Size >> 20, Full: int64(full.Seconds()), Tight: tight})
 	}
 	d.wasLoading = d.loading
-	slices.SortStableFunc(list, func(a, b health.Room) int {
-		order := func(r health.Room) int {
+	slices.SortStableFunc(list, func(a, b health.LowSpace) int {
+		order := func(r health.LowSpace) int {
 			if r.Tight {
 				return 0
 			}

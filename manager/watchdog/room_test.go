@@ -38,7 +38,7 @@ func TestLongWorkIsNoGrowth(t *testing.T) {
 		"a load":     func(w *world) { w.up = time.Time{} },
 		"a snapshot": func(w *world) { w.shoots = true },
 		"a download": func(w *world) {
-			step := fsm.Step{Name: fsm.StepFetch, Parts: []fsm.Part{{Member: "a"}}}
+			step := fsm.Step{Name: fsm.StepFetch, Assignments: []fsm.Assignment{{Member: "a"}}}
 			w.state.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestore, Outcome: fsm.Running, Steps: []fsm.Step{step}}}
 		},
 	} {

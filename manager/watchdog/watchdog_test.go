@@ -115,7 +115,7 @@ func (w *world) Shooting() bool   { return w.shoots }
 func (w *world) Guard() uint64    { return 128 << 20 }
 
 // describeState describes a state database that has not filled up, and whose size and limit are unknown.
-func (*world) describeState() health.Room { return health.Room{} }
+func (*world) describeState() health.LowSpace { return health.LowSpace{} }
 
 func (w *world) Spaces() []node.Space { return w.spaces }
 
@@ -277,7 +277,7 @@ func TestDiskFills(t *testing.T) {
 	w := newWorld(t, "a", "alice", "b", "c", "d", "e", "f")
 	w.kept = []string{"snapshots", "versions"}
 	tight := w.peers["b"]
-	tight.Report.Watch.Rooms = []health.Room{{Tight: true}}
+	tight.Report.Watch.Rooms = []health.LowSpace{{Tight: true}}
 	var done []string
 	first := time.Duration(0)
 	free := uint64(500 << 30)

@@ -67,9 +67,9 @@ func TestStatusReference(t *testing.T) {
 			grace = meter.FormatDuration(a.Grace.Duration)
 		}
 		severity := a.Severity
-		if a.Chore {
+		if a.DuringMaintenance {
 			severity += "; a chore"
-		} else if a.ChoreIfYielded {
+		} else if a.DelayIfYielded {
 			severity += "; a chore after `yield`"
 		}
 		codes += fmt.Sprintf("| [`%s`](../%s) | %s | %s | %s | %s | %s |\n",

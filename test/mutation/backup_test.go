@@ -39,19 +39,19 @@ var backupMutants = []mutant{
 		world: "a restore is said to be done whose data lies beside the node's",
 	},
 	{
-		name: "turn: on, after a step that failed", guard: wholeOnly, file: "fsm/task_turn.go",
+		name: "turn: on, after a step that failed", guard: wholeOnly, file: "fsm/task_next_step.go",
 		edits: []string{"case now.hasFailed():", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "data that could not be fetched takes the place of the node's",
 	},
 	{
-		name: "turn: another member goes on", guard: wholeOnly, file: "fsm/task_turn.go",
+		name: "turn: another member goes on", guard: wholeOnly, file: "fsm/task_next_step.go",
 		edits: []string{`case o.Task.Member != "" && o.Task.Member != id:`, "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "one member's blocks and another one's state make a backup that no node starts with",
 	},
 	{
-		name: "turn: two at one node", guard: wholeOnly, file: "fsm/task_turn.go",
+		name: "turn: two at one node", guard: wholeOnly, file: "fsm/task_next_step.go",
 		edits: []string{"o.usesNodeData() && other.usesNodeData() && other.Task.Member == id && other.Current().Name != StepQueued:", "false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a restore replaces what a backup has stored the half of",
@@ -118,7 +118,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "expire: the retention takes the newest one", guard: keptStays, file: "fsm/catalogue_command.go",
-		edits: []string{"case c.Retention && s.Newest(b):", "case false:"},
+		edits: []string{"case c.Retention && s.IsNewestBackup(b):", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "backups fail for a week, and the last one that can be restored expires",
 	},
@@ -141,13 +141,13 @@ var backupMutants = []mutant{
 		world: "a member whose clock is a year behind makes a backup that expires at once",
 	},
 	{
-		name: "turn: the holder is backed up", guard: neverHolder, file: "fsm/task_turn.go",
+		name: "turn: the holder is backed up", guard: neverHolder, file: "fsm/task_next_step.go",
 		edits: []string{"case needsNode && holds &&", "case false && needsNode && holds &&"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a failover comes while a backup is prepared: the new holder is told to stop its node (it looks again before it does)",
 	},
 	{
-		name: "turn: a node that production moves to writes a chain snapshot", guard: neverHolder, file: "fsm/task_turn.go",
+		name: "turn: a node that production moves to writes a chain snapshot", guard: neverHolder, file: "fsm/task_next_step.go",
 		edits: []string{"ok && step == StepSnapshot {", "ok && false {"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "nodeos stands still while it writes: the handoff's target misses its first slots",
@@ -165,7 +165,7 @@ var backupMutants = []mutant{
 		world: "one rotten object is in every backup from then on, and each is called done",
 	},
 	{
-		name: "turn: a node is copied beside another one that disturbs", guard: oneAtATime, file: "fsm/task_turn.go",
+		name: "turn: a node is copied beside another one that disturbs", guard: oneAtATime, file: "fsm/task_next_step.go",
 		edits: []string{"case stepStopsNodes(step) && other.Disruptive(),", "case false && other.Disruptive(),"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "of three nodes one is copied and one is restarted: one is left",
@@ -178,7 +178,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "cancel: with a node stopped for a copy", guard: wayBack, file: "fsm/task_end.go",
-		edits: []string{"case !stepStopsNodes(step.Name) || step.Over():", "case true:"},
+		edits: []string{"case !stepStopsNodes(step.Name) || step.Finished():", "case true:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "the next operation begins while a node is down",
 	},

@@ -1,4 +1,4 @@
-// Package mutation_test removes the guards of the slot lease from the product's code, one at a time, and checks that the tests fail. A guard
+// Package mutation removes the guards of the slot lease from the product's code, one at a time, and checks that the tests fail. A guard
 // whose removal no test detects can be lost unnoticed.
 //
 // A mutant is an edit of a product file in a temporary copy that the go command reads instead (-overlay), also when a test builds binaries

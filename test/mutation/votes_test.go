@@ -30,7 +30,7 @@ var _ = register(
 	},
 	mutant{
 		name: "restart: lifts a ban without the time of admission", guard: staysOut, file: "cluster/membership_admission.go",
-		edits: []string{"c.admissionState().Admitted(id)", "c.machine.view.Load().Admitted(id)"},
+		edits: []string{"c.admissionState().InviteUsedAt(id)", "c.machine.view.Load().InviteUsedAt(id)"},
 		pkg:   "cluster", by: []string{"TestAReplacedMachineStaysOutOfARestartedMemberThatHasNoLeader"},
 		world: "a machine that was replaced elects a leader with its old vote",
 	},

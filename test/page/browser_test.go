@@ -1,4 +1,4 @@
-// Package page_test drives the web page in a headless Chromium: against fake responses, and against a real cluster.
+// Package page drives the web page in a headless Chromium: against fake responses, and against a real cluster.
 package page_test
 
 import (

@@ -50,7 +50,7 @@ func (m *member) snapshot() *status.Snapshot {
 	s := &status.Snapshot{
 		Self: m.id, Now: m.clock.Now(), Uptime: time.Hour, Peers: m.cluster.Peers(), Servers: m.cluster.Raft().Peers,
 		Led: raft.Led, Elections: raft.Recent, Candidates: m.manager.Candidates(), OwnCount: m.manager.OwnCount(),
-		Owner: m.manager.Owner, Marks: m.manager.Marks,
+		Owner: m.manager.ProducerOf, Marks: m.manager.SlotResults,
 	}
 	s.State, _ = m.cluster.View()
 	s.Leader, _ = m.cluster.Leader()

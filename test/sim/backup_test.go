@@ -59,7 +59,7 @@ func (w *world) backup(t fsm.Task) (uint64, error) {
 	if t.Copies == "" {
 		t.Copies = fsm.CopiesData
 	}
-	return w.someone().operations.StartTask(context.Background(), fsm.KindBackup, t, operations.Terms{})
+	return w.someone().operations.StartTask(context.Background(), fsm.KindBackup, t, operations.RequestOptions{})
 }
 
 // done waits for an operation, which must succeed, and returns it.
@@ -92,17 +92,17 @@ func TestBackupAndBack(t *testing.T) {
 			ids = append(ids, o.Task.Backup)
 		}
 		m := w.someone().operations
-		if _, err := w.done(m.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: ids[0]}, operations.Terms{})); err != nil {
+		if _, err := w.done(m.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: ids[0]}, operations.RequestOptions{})); err != nil {
 			return err
 		}
 		member := w.who("standby")
-		if _, err := w.done(m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: member.id}, operations.Terms{})); err != nil {
+		if _, err := w.done(m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: member.id}, operations.RequestOptions{})); err != nil {
 			return err
 		}
 		if member.home.data != ids[0] || member.home.swapped || len(member.home.fetched) != 0 {
 			return fmt.Errorf("%s runs with %q: %+v", member.id, member.home.data, member.home)
 		}
-		_, err := m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: holder}, operations.Terms{})
+		_, err := m.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: ids[0], Member: holder}, operations.RequestOptions{})
 		if !errors.Is(err, operations.ErrBackupRefused) {
 			return fmt.Errorf("the restore of the holder's node: %w", err)
 		}
@@ -204,13 +204,13 @@ func TestBackupsAtEveryMoment(t *testing.T) {
 			return w.backup(fsm.Task{Copies: fsm.CopiesSnapshot})
 		}},
 		{"restore", moments(fsm.StepFetch, fsm.StepReplace), func(w *world, backup string) (uint64, error) {
-			return w.someone().operations.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: backup, Member: w.who("other").id}, operations.Terms{})
+			return w.someone().operations.StartTask(context.Background(), fsm.KindRestore, fsm.Task{Backup: backup, Member: w.who("other").id}, operations.RequestOptions{})
 		}},
 		{"verify", moments(fsm.StepCheck), func(w *world, backup string) (uint64, error) {
-			return w.someone().operations.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: backup}, operations.Terms{})
+			return w.someone().operations.StartTask(context.Background(), fsm.KindVerify, fsm.Task{Backup: backup}, operations.RequestOptions{})
 		}},
 		{"sweep", moments(fsm.StepSweep), func(w *world, _ string) (uint64, error) {
-			return w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.Terms{})
+			return w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.RequestOptions{})
 		}},
 	} {
 		for _, name := range thinned(c.moments) {
@@ -247,7 +247,7 @@ func TestBackupsAtEveryMoment(t *testing.T) {
 
 // swept checks that after a sweep the repository contains only completed backups.
 func (w *world) swept() error {
-	if _, err := w.done(w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.Terms{Queue: time.Minute})); err != nil {
+	if _, err := w.done(w.someone().operations.StartTask(context.Background(), fsm.KindSweep, fsm.Task{}, operations.RequestOptions{Queue: time.Minute})); err != nil {
 		return err
 	}
 	s, _ := w.someone().cluster.View()
@@ -352,7 +352,7 @@ func (w *world) trouble(dice *rand.Rand) error {
 	for _, m := range w.members { // most likely the member at work
 		s, _ := w.someone().cluster.View()
 		for _, o := range s.RunningOperations() {
-			if part, ok := o.Current().Part(m.id); ok && part.Ended == 0 && dice.IntN(2) == 0 {
+			if part, ok := o.Current().AssignmentOf(m.id); ok && part.Ended == 0 && dice.IntN(2) == 0 {
 				victim = m
 			}
 		}

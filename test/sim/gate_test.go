@@ -67,7 +67,7 @@ func (g *gate) Permit(epoch uint64, first, last chain.Slot) {
 	g.view.Permitted = epoch
 }
 
-func (g *gate) Close(epoch uint64) control.Record {
+func (g *gate) Close(epoch uint64) control.SignedSlot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.bug != bugRelease {
@@ -77,7 +77,7 @@ func (g *gate) Close(epoch uint64) control.Record {
 	if g.view.Signed.Epoch == epoch {
 		return g.view.Signed
 	}
-	return control.Record{Epoch: epoch}
+	return control.SignedSlot{Epoch: epoch}
 }
 
 func (g *gate) Seal(reason string) {
@@ -215,7 +215,7 @@ func (g *gate) record(b chain.Block) (slow time.Duration, ok bool) {
 	if (b.Slot < g.first || b.Slot > g.last) && g.bug != bugRange {
 		return 0, false
 	}
-	g.view.Signed = control.Record{Epoch: g.epoch, Block: b}
+	g.view.Signed = control.SignedSlot{Epoch: g.epoch, Block: b}
 	g.history.signs(g.id, g.epoch, b.Slot)
 	return g.slow, true
 }

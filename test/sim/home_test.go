@@ -105,7 +105,7 @@ func newHome(m *member) *home {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	h := &home{disk: d, node: m.node, gate: m.gate, dead: m.process.dead, now: m.clock.Now, runs: d.current, config: d.config, changed: make(chan struct{})}
-	h.saw = func(b chain.Block, producer string) { m.manager.Saw(b, producer) }
+	h.saw = func(b chain.Block, producer string) { m.manager.NoteChainBlock(b, producer) }
 	return h
 }
 
@@ -116,9 +116,9 @@ func (h *home) View() operations.UpdaterView {
 	defer h.disk.mu.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	v := operations.UpdaterView{Tag: h.disk.current, Runs: h.runs, Config: h.config, Auto: true, Limit: h.disk.limit}
+	v := operations.UpdaterView{Tag: h.disk.current, StartedTag: h.runs, Config: h.config, Auto: true, Limit: h.disk.limit}
 	if h.disk.offers != h.config {
-		v.Offers = h.disk.offers
+		v.OfferedConfig = h.disk.offers
 	}
 	return v
 }

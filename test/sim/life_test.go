@@ -98,7 +98,7 @@ func (w *world) start(m *member) error {
 	m.manager.SetCluster(replicated)
 	ops.Cluster, ops.Lease, ops.Hold = replicated, m.manager, conf.Hold
 	lease := m.manager
-	ops.BeforeStop = func(ctx context.Context) { lease.PassKey(ctx, m.id) }
+	ops.BeforeStop = func(ctx context.Context) { lease.MoveFinalizerKey(ctx, m.id) }
 	if m.operations, err = operations.New(ops); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (w *world) start(m *member) error {
 				leader.Go(func() { others.Lead(ctx, since) })
 				if runsJobs {
 					jobschedule.Lead(ctx, jobschedule.Config{
-						Cluster: replicated, Clock: manager.Clock, FollowedBy: raft.FollowedBy, Now: c.Now, Log: logger,
+						Cluster: replicated, Clock: manager.ClockSkew, FollowedBy: raft.FollowedBy, Now: c.Now, Log: logger,
 					}, since)
 				}
 				leader.Wait()
@@ -217,7 +217,7 @@ func (w *world) stop(m *member) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	err := m.manager.StepAside(ctx)
+	err := m.manager.GiveUpLease(ctx)
 	m.end()
 	<-m.done
 	err = errors.Join(err, m.cluster.Close(ctx))

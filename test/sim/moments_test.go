@@ -75,7 +75,7 @@ func (w *world) victim(who string, id uint64, kept *member) *member {
 	o, _ := s.Operation(id)
 	switch who {
 	case "worker": // the member at work, or the one that performs the step
-		for _, p := range o.Current().Parts {
+		for _, p := range o.Current().Assignments {
 			if p.Ended == 0 {
 				return w.named(p.Member)
 			}
@@ -157,7 +157,7 @@ func (w *world) fatalMoment(name, who string, back bool, outcome fsm.Outcome, be
 	if missed := w.missedSince(from); len(missed) > limit {
 		return fmt.Errorf("missed %v, the most is %d", missed, limit)
 	}
-	next, err := w.restart(m.id, operations.Terms{})
+	next, err := w.restart(m.id, operations.RequestOptions{})
 	if err != nil {
 		return fmt.Errorf("the next operation: %w", err)
 	}
@@ -170,8 +170,8 @@ func (w *world) converged() error {
 		s, _ := w.someone().cluster.View()
 		why := ""
 		for _, m := range w.members {
-			if h, v := s.Homes[m.id], m.homeNow.View(); h.Tag != "" && h.Tag != v.Runs {
-				why = fmt.Sprintf("%s runs %s, wanted is %s", m.id, v.Runs, h.Tag)
+			if h, v := s.Homes[m.id], m.homeNow.View(); h.Tag != "" && h.Tag != v.StartedTag {
+				why = fmt.Sprintf("%s runs %s, wanted is %s", m.id, v.StartedTag, h.Tag)
 			}
 		}
 		if why == "" && len(s.RunningOperations()) == 0 {
@@ -194,7 +194,7 @@ func TestAnyProcessDiesAtAnyMoment(t *testing.T) {
 		begin   func(w *world) (uint64, error)
 	}
 	restart := func(w *world) (uint64, error) {
-		return w.restart("", operations.Terms{Limit: 20 * time.Second})
+		return w.restart("", operations.RequestOptions{Limit: 20 * time.Second})
 	}
 	upgrade := func(tag string) func(w *world) (uint64, error) {
 		return func(w *world) (uint64, error) { return w.upgrade(fsm.Upgrade{Tag: tag, Snapshot: true, UndoAll: true}) }

@@ -64,7 +64,7 @@ func (w *world) changeConfig(st step, _ *member) (func() error, error) {
 
 // awaitsRollout reports whether a configuration must still reach a member by itself: no operator has canceled it.
 func (w *world) awaitsRollout(s *fsm.State, m *member) bool {
-	offer := m.homeNow.View().Offers
+	offer := m.homeNow.View().OfferedConfig
 	return w.sched.Overlaps && offer != "" && !slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
 		return o.Rolling() && o.Roll.Configs[m.id] == offer && (o.Outcome == fsm.Canceled || o.Roll.Cancel)
 	})
@@ -82,7 +82,7 @@ func (w *world) request(asked *member, call func(context.Context) (uint64, error
 
 func (w *world) startBackup(st step, asked *member) (func() error, error) {
 	w.request(asked, func(ctx context.Context) (uint64, error) {
-		return asked.operations.StartTask(ctx, fsm.KindBackup, fsm.Task{Copies: st.Way}, operations.Terms{})
+		return asked.operations.StartTask(ctx, fsm.KindBackup, fsm.Task{Copies: st.Way}, operations.RequestOptions{})
 	})
 	return nil, nil
 }
@@ -109,8 +109,8 @@ func (w *world) checkProgress() {
 		return
 	}
 	for _, o := range s.RunningOperations() {
-		state := fmt.Sprintf("step %d, %s", o.Number(), o.Current().Name)
-		for _, p := range o.Current().Parts {
+		state := fmt.Sprintf("step %d, %s", o.StepNumber(), o.Current().Name)
+		for _, p := range o.Current().Assignments {
 			state += fmt.Sprintf(", %s at %d%%: %s", p.Member, p.Percent, control.WithoutNumbers(p.Text))
 		}
 		if last := w.progress[o.ID]; state != last.state {

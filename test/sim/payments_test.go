@@ -104,7 +104,7 @@ func (p payer) pay(ctx context.Context, j fsm.Job, attempt uint64) (runner.Resul
 		if err != nil || !absent && id != "claim" {
 			return runner.Result{End: fsm.EndInDoubt, Text: "the blocks do not rule the action out"}, err
 		}
-		if _, err := p.cluster.Propose(ctx, fsm.ClearFiring{ID: id, Attempt: attempt, Unproven: !absent}, ""); err != nil {
+		if _, err := p.cluster.Propose(ctx, fsm.AllowSigning{ID: id, Attempt: attempt, Unproven: !absent}, ""); err != nil {
 			return runner.Result{}, err
 		}
 	}
@@ -125,7 +125,7 @@ func (p payer) pay(ctx context.Context, j fsm.Job, attempt uint64) (runner.Resul
 // isAbsent reports whether the blocks of a firing's span show that the job has paid nothing that the log lacks.
 func (p payer) isAbsent(ctx context.Context, j fsm.Job) (bool, error) {
 	state, _ := p.cluster.View()
-	span := state.SpanOfDoubt(j)
+	span := state.LogGapOf(j)
 	unknown := func(b payment) bool {
 		return b.job == j.Spec.ID && b.at >= span.Since && b.at <= span.Until && !state.HasTransaction(b.tx)
 	}

@@ -59,8 +59,8 @@ func TestAnUpgradeThatFails(t *testing.T) {
 					if v, ok := c.after[m.id]; ok {
 						want = v
 					}
-					if v := m.homeNow.View(); v.Runs != want {
-						err = errors.Join(err, fmt.Errorf("%s runs %s and not %s", m.id, v.Runs, want))
+					if v := m.homeNow.View(); v.StartedTag != want {
+						err = errors.Join(err, fmt.Errorf("%s runs %s and not %s", m.id, v.StartedTag, want))
 					}
 				}
 				return errors.Join(err, w.gapless(from))
@@ -87,7 +87,7 @@ func TestAnUpgradeWaits(t *testing.T) {
 					return err
 				}
 				if u.Row == nil {
-					other, err := w.restart(w.who("standby").id, operations.Terms{})
+					other, err := w.restart(w.who("standby").id, operations.RequestOptions{})
 					if err != nil {
 						return err
 					}
@@ -138,7 +138,7 @@ func TestCancel(t *testing.T) {
 	play(t, 7, func(w *world) error {
 		from := uint64(w.peers.next())
 		w.hold.at("stop restart")
-		id, err := w.restart("", operations.Terms{})
+		id, err := w.restart("", operations.RequestOptions{})
 		if err != nil {
 			return err
 		}
@@ -157,14 +157,14 @@ func TestCancel(t *testing.T) {
 func TestQueue(t *testing.T) {
 	play(t, 8, func(w *world) error {
 		from := uint64(w.peers.next())
-		first, err := w.restart("", operations.Terms{})
+		first, err := w.restart("", operations.RequestOptions{})
 		if err != nil {
 			return err
 		}
-		if _, err := w.restart("m2", operations.Terms{}); !errors.Is(err, fsm.ErrBusy) {
+		if _, err := w.restart("m2", operations.RequestOptions{}); !errors.Is(err, fsm.ErrBusy) {
 			return fmt.Errorf("a second one: %w", err)
 		}
-		second, err := w.restart("m2", operations.Terms{Queue: 10 * time.Minute})
+		second, err := w.restart("m2", operations.RequestOptions{Queue: 10 * time.Minute})
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func TestAHolderThatStops(t *testing.T) {
 					return err
 				}
 				w.hold.at(moment)
-				id, err := w.restart("", operations.Terms{})
+				id, err := w.restart("", operations.RequestOptions{})
 				if err != nil {
 					return err
 				}
@@ -218,7 +218,7 @@ func TestAHolderThatStops(t *testing.T) {
 func TestProductionComesToTheTarget(t *testing.T) {
 	play(t, 10, func(w *world) error {
 		w.hold.at("stop restart")
-		id, err := w.restart("", operations.Terms{Limit: time.Minute})
+		id, err := w.restart("", operations.RequestOptions{Limit: time.Minute})
 		if err != nil {
 			return err
 		}
@@ -297,7 +297,7 @@ func TestRollout(t *testing.T) {
 					return fmt.Errorf("%s held before, now %s", holder, now)
 				}
 				for _, m := range w.members {
-					if v := m.homeNow.View(); v.Config != "c2" || v.Offers != "" {
+					if v := m.homeNow.View(); v.Config != "c2" || v.OfferedConfig != "" {
 						return fmt.Errorf("%s: %+v", m.id, v)
 					}
 				}

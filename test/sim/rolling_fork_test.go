@@ -14,7 +14,7 @@ import (
 func (w *world) forks(blocks uint32, limit time.Duration) (id uint64, at uint32, err error) {
 	w.peers.fork = true
 	at = w.members[0].node.top().Num + blocks
-	id, err = w.someone().operations.Upgrade(context.Background(), fsm.Upgrade{Tag: newVersion, AtBlock: at, HardFork: true}, nil, operations.Terms{Limit: limit})
+	id, err = w.someone().operations.Upgrade(context.Background(), fsm.Upgrade{Tag: newVersion, AtBlock: at, HardFork: true}, nil, operations.RequestOptions{Limit: limit})
 	if err == nil {
 		_, err = w.await(id, 10*time.Minute, func(o fsm.Operation) bool { return o.Current().Name == fsm.StepFork })
 	}
@@ -24,7 +24,7 @@ func (w *world) forks(blocks uint32, limit time.Duration) (id uint64, at uint32,
 // oldBehind returns an error if a node has a block after the hard fork with the old version.
 func (w *world) oldBehind(at uint32) error {
 	for _, m := range w.members {
-		if top := m.node.top(); m.up() && top.Num > at && m.homeNow.View().Runs == oldVersion {
+		if top := m.node.top(); m.up() && top.Num > at && m.homeNow.View().StartedTag == oldVersion {
 			return fmt.Errorf("%s is at block %d with the old version, the hard fork is at %d", m.id, top.Num, at)
 		}
 	}

@@ -28,7 +28,7 @@ func (d *homeDisk) load(tag string) bool {
 }
 
 func (h *home) SnapshotReason(_ context.Context, tag string) string {
-	if hasOtherFormat(tag) != hasOtherFormat(h.View().Runs) {
+	if hasOtherFormat(tag) != hasOtherFormat(h.View().StartedTag) {
 		return "another format"
 	}
 	return ""
@@ -37,7 +37,7 @@ func (h *home) SnapshotReason(_ context.Context, tag string) string {
 // SnapshotBefore freezes the node for a moment, and ends only if the chain goes on, like nodeos.
 func (h *home) SnapshotBefore(ctx context.Context, _ string) (string, error) {
 	defer h.alone()()
-	if !hasOtherFormat(h.View().Runs) && !h.disk.hasOtherFormatStaged() { // requested, in a test of something else
+	if !hasOtherFormat(h.View().StartedTag) && !h.disk.hasOtherFormatStaged() { // requested, in a test of something else
 		return "snapshot", nil
 	}
 	at := h.node.View().Head.Num
@@ -84,7 +84,7 @@ func (w *world) tookSnapshots(want ...int) error {
 
 // upgradeEnds runs an upgrade to its end.
 func (w *world) upgradeEnds(u fsm.Upgrade, members []string, outcome fsm.Outcome, reason string) error {
-	id, err := w.someone().operations.Upgrade(context.Background(), u, members, operations.Terms{})
+	id, err := w.someone().operations.Upgrade(context.Background(), u, members, operations.RequestOptions{})
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func TestUpgradeTakesSnapshots(t *testing.T) {
 				m2.home.mu.Unlock()
 				from, starts := uint64(w.peers.next()), m2.node.View().Run
 				err := w.upgradeEnds(c.upgrade, c.members, c.outcome, c.reason)
-				if runs := m1.homeNow.View().Runs; runs != c.runs {
+				if runs := m1.homeNow.View().StartedTag; runs != c.runs {
 					err = errors.Join(err, fmt.Errorf("m1 runs %s", runs))
 				}
 				if c.full && m2.node.View().Run != starts {

@@ -90,19 +90,19 @@ func (w *world) missedSince(slot uint64) (list []uint64) {
 	return w.events[0].missed
 }
 
-func (w *world) restart(member string, terms operations.Terms) (uint64, error) {
+func (w *world) restart(member string, terms operations.RequestOptions) (uint64, error) {
 	return w.someone().operations.Restart(context.Background(), member, terms)
 }
 
 func (w *world) upgrade(u fsm.Upgrade) (uint64, error) {
-	return w.someone().operations.Upgrade(context.Background(), u, nil, operations.Terms{})
+	return w.someone().operations.Upgrade(context.Background(), u, nil, operations.RequestOptions{})
 }
 
 // runAll returns an error with the nodes that do not run a version.
 func (w *world) runAll(tag string) error {
 	for _, m := range w.members {
-		if v := m.homeNow.View(); v.Runs != tag || v.Tag != tag {
-			return fmt.Errorf("%s runs %s, current is %s, and not %s", m.id, v.Runs, v.Tag, tag)
+		if v := m.homeNow.View(); v.StartedTag != tag || v.Tag != tag {
+			return fmt.Errorf("%s runs %s, current is %s, and not %s", m.id, v.StartedTag, v.Tag, tag)
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func TestRollingRestart(t *testing.T) {
 		}
 		holder := w.who("holder").id
 		from := uint64(w.peers.next())
-		id, err := w.restart("", operations.Terms{})
+		id, err := w.restart("", operations.RequestOptions{})
 		if err == nil {
 			err = w.ends(id, fsm.Done, "")
 		}

@@ -31,8 +31,8 @@ func (w *world) unsettled(thoroughly bool) string {
 		return fmt.Sprintf("operation %d runs, at step %q; %s", ops[0].ID, ops[0].Current().Name, leader.operations.OperationReason(ops[0].ID))
 	}
 	for _, m := range w.members {
-		if h, v := first.Homes[m.id], m.homeNow.View(); h.Tag != "" && h.Tag != v.Runs {
-			return fmt.Sprintf("%s runs %s, wanted is %s", m.id, v.Runs, h.Tag)
+		if h, v := first.Homes[m.id], m.homeNow.View(); h.Tag != "" && h.Tag != v.StartedTag {
+			return fmt.Sprintf("%s runs %s, wanted is %s", m.id, v.StartedTag, h.Tag)
 		}
 		if w.awaitsRollout(first, m) {
 			return m.id + " lacks its configuration"
@@ -114,7 +114,7 @@ func (w *world) rolls() bool {
 	s, _ := m.cluster.View()
 	outdated := func(m *member) bool {
 		h := s.Homes[m.id]
-		return h.Tag != "" && h.Tag != m.homeNow.View().Runs || w.awaitsRollout(s, m)
+		return h.Tag != "" && h.Tag != m.homeNow.View().StartedTag || w.awaitsRollout(s, m)
 	}
 	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool { return o.Rolling() || o.Task != nil }) || slices.ContainsFunc(w.members, outdated)
 }

@@ -1,4 +1,4 @@
-// Package sim_test runs whole clusters in virtual time: three members with their real raft groups, gossip and controllers, with model gates
+// Package sim runs whole clusters in virtual time: three members with their real raft groups, gossip and controllers, with model gates
 // and nodes, on a network in memory. A schedule defines latencies, clocks and a list of faults; a seed generates one. Each run ends with the
 // same checks: no slot was signed twice, there is one lease holder and it produces, every operation has ended, all states are byte-equal, the
 // lease's history is linearizable, and each fault stayed within its limit of missed slots.

@@ -160,16 +160,16 @@ func (v *vault) Snapshot(ctx context.Context, _ operations.BackupTask, _ func(in
 	return nil
 }
 
-func (v *vault) Store(ctx context.Context, t operations.BackupTask, say func(int, string)) (fsm.Stored, error) {
+func (v *vault) Store(ctx context.Context, t operations.BackupTask, say func(int, string)) (fsm.BackupContents, error) {
 	defer v.alone()()
 	if err := v.write(ctx, t, say); err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
 	say(90, "reading back")
 	if err := v.takes(ctx, time.Second); err != nil {
-		return fsm.Stored{}, err
+		return fsm.BackupContents{}, err
 	}
-	out := fsm.Stored{ChainID: chainID, First: 1, Files: 1, Size: 1, Data: 1, Stored: 1, Manifest: chainID}
+	out := fsm.BackupContents{ChainID: chainID, First: 1, Files: 1, Size: 1, Data: 1, Stored: 1, Manifest: chainID}
 	return out, v.store.do(func(list map[string]*stored) error {
 		b := list[t.Backup]
 		if b == nil {
@@ -264,7 +264,7 @@ func (v *vault) Check(ctx context.Context, t operations.BackupTask, say func(int
 }
 
 // Sweep implements operations.BackupRunner. It may be frozen between the decision and the deletion.
-func (v *vault) Sweep(ctx context.Context, t operations.BackupTask, fate func(string) operations.Fate, dropped func(context.Context, string) error, _ func(int, string)) (string, error) {
+func (v *vault) Sweep(ctx context.Context, t operations.BackupTask, fate func(string) operations.SweepAction, dropped func(context.Context, string) error, _ func(int, string)) (string, error) {
 	defer v.alone()()
 	ids := slices.Clone(t.Drops)
 	for id := range v.store.list() {
@@ -302,7 +302,7 @@ func (v *vault) Scan(ctx context.Context, _ operations.BackupTask, found func(co
 		if !committed {
 			continue
 		}
-		of := fsm.Stored{ChainID: chainID, First: 1, Head: 1, Files: 1, Size: 1, Data: 1, Stored: 1, Manifest: chainID}
+		of := fsm.BackupContents{ChainID: chainID, First: 1, Head: 1, Files: 1, Size: 1, Data: 1, Stored: 1, Manifest: chainID}
 		if err := found(ctx, fsm.Backup{ID: id, Copies: fsm.CopiesData, Of: of, Created: 1}); err != nil {
 			return "", err
 		}

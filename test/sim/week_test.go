@@ -68,12 +68,12 @@ func TestABackupBeginsWhileItsMemberHasADeputy(t *testing.T) {
 			return err
 		}
 		now, holder := func() bool { return true }, k.holder().id
-		halted := func() bool { turn := k.newest().Standstill; return turn.Member == holder && turn.Halted }
+		halted := func() bool { turn := k.newest().SnapshotPause; return turn.Member == holder && turn.Long }
 		if err := k.until(0, now, halted); err != nil {
 			return err
 		}
 		task := fsm.Task{Copies: fsm.CopiesData, Member: holder}
-		_, err = k.someone().operations.StartTask(context.Background(), fsm.KindBackup, task, operations.Terms{})
+		_, err = k.someone().operations.StartTask(context.Background(), fsm.KindBackup, task, operations.RequestOptions{})
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func (k *week) run(length time.Duration) error {
 		return err
 	}
 	upgrade := fsm.Upgrade{Tag: otherFormat}
-	if _, err := k.someone().operations.Upgrade(ctx, upgrade, nil, operations.Terms{}); err != nil {
+	if _, err := k.someone().operations.Upgrade(ctx, upgrade, nil, operations.RequestOptions{}); err != nil {
 		return err
 	}
 	if err := k.until(length, after(length*2/3), func() bool { return k.done(fsm.KindUpgrade) == 1 }); err != nil {

@@ -1,4 +1,4 @@
-// Package wiring_test tests the guards between packages, with complete managers in this process and without nodes. test/mutation shows that
+// Package wiring tests the guards between packages, with complete managers in this process and without nodes. test/mutation shows that
 // each guard is necessary.
 package wiring_test
 

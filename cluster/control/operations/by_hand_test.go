@@ -20,14 +20,14 @@ func TestTheLeaderKeepsAVersionThatWasChosenByHand(t *testing.T) {
 		view     UpdaterView
 		restarts int
 	}{
-		"a switch by hand":               {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v1"}, 0},
-		"a missed rollback":              {UpdaterView{Tag: "v2", Runs: "v2"}, 1},
-		"the cluster has moved on since": {UpdaterView{Tag: "v2", Runs: "v2", Replaces: "v0"}, 1},
+		"a switch by hand":               {UpdaterView{Tag: "v2", StartedTag: "v2", Replaces: "v1"}, 0},
+		"a missed rollback":              {UpdaterView{Tag: "v2", StartedTag: "v2"}, 1},
+		"the cluster has moved on since": {UpdaterView{Tag: "v2", StartedTag: "v2", Replaces: "v0"}, 1},
 		"the version cannot be started":  {UpdaterView{Tag: "v2", Replaces: "v1"}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, peers := world()
-			s.Homes = map[string]fsm.Home{"b": {Tag: "v1", Runs: fsm.Runs{Tag: "v1"}}}
+			s.Homes = map[string]fsm.Home{"b": {Tag: "v1", Reported: fsm.NodeReport{Tag: "v1"}}}
 			group := newGroup(s, peers)
 
 			b := newMachine(t, group, "b", incB)

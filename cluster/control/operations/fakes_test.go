@@ -62,11 +62,11 @@ func (g signer) Permit(epoch uint64, _, _ chain.Slot) {
 	g.gate.Permitted = epoch
 }
 
-func (g signer) Close(epoch uint64) control.Record {
+func (g signer) Close(epoch uint64) control.SignedSlot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.gate.Closed = max(g.gate.Closed, epoch)
-	return control.Record{}
+	return control.SignedSlot{}
 }
 
 func (signer) Seal(string) {}
@@ -96,14 +96,14 @@ type leaseSpy struct {
 	off     bool // the member's clock is off
 }
 
-func (l *leaseSpy) Clock() (off bool, apart time.Duration) { return l.off, 0 }
+func (l *leaseSpy) ClockSkew() (off bool, apart time.Duration) { return l.off, 0 }
 
 func (l *leaseSpy) SetNodeBusy(busy bool) {
 	l.busy.Store(busy)
 	l.Manager.SetNodeBusy(busy)
 }
 
-func (l *leaseSpy) Resumes() uint64 { return l.resumes.Load() }
+func (l *leaseSpy) ResumeCount() uint64 { return l.resumes.Load() }
 
 // mustSet proposes a command.
 func mustSet(t *testing.T, g *group, c fsm.Command) error {

@@ -120,7 +120,7 @@ func (c *operationLeader) proposeDecision(ctx context.Context, s *fsm.State, o f
 // the decision was outdated, so the next run decides again. A refusal after the deadline expires the operation.
 func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, command fsm.Command, key string) (refusal bool, err error) {
 	err = control.Propose(ctx, c.cluster, command, key)
-	if !control.Refused(err) {
+	if !control.OnlyRefusals(err) {
 		return false, err
 	}
 	c.log.Debug("refused", "operation", o.ID, logkey.Err, err)
@@ -141,5 +141,5 @@ func (c *operationLeader) handoffKey(s *fsm.State, o fsm.Operation) string {
 			newest = max(newest, child.ID)
 		}
 	}
-	return fmt.Sprintf("rolling-%d-%d-%d-%d", o.ID, o.Number(), newest, c.refused[o.ID])
+	return fmt.Sprintf("rolling-%d-%d-%d-%d", o.ID, o.StepNumber(), newest, c.refused[o.ID])
 }

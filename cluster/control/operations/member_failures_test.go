@@ -41,7 +41,7 @@ func TestAMemberReportsItsFailedBackups(t *testing.T) {
 					o.Ended--
 				}
 				if c.begun {
-					o.Steps[0].Parts = []fsm.Part{{Member: c.member}}
+					o.Steps[0].Assignments = []fsm.Assignment{{Member: c.member}}
 				}
 				w.s.Operations = append(w.s.Operations, o)
 				_, v := worksTask(t, w)

@@ -47,7 +47,7 @@ func (c *rollingMember) restage(ctx context.Context, j *stepRun) error {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
 	inDoubt := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
-		part, _ := step.Part(c.id)
+		part, _ := step.AssignmentOf(c.id)
 		return step.Name == fsm.StepStage && (!succeeded(part) || part.Incarnation != c.incarnation)
 	})
 	if !inDoubt || c.stagedBy == j.op {
@@ -115,7 +115,7 @@ func (c *rollingMember) prepareFork(ctx context.Context, j *stepRun) error {
 	if err := c.restage(ctx, j); err != nil {
 		return err
 	}
-	if view := c.updater.View(); view.Runs == j.roll.Upgrade.Tag && view.Tag == view.Runs {
+	if view := c.updater.View(); view.StartedTag == j.roll.Upgrade.Tag && view.Tag == view.StartedTag {
 		return nil // its node will not be stopped
 	}
 	if err := c.updater.Ready(ctx, *j.roll.Upgrade); err != nil {
@@ -127,8 +127,8 @@ func (c *rollingMember) prepareFork(ctx context.Context, j *stepRun) error {
 // missedFork returns the hard fork that a restart to the given version makes up for, or nil.
 func (c *rollingMember) missedFork(tag string) *fsm.Upgrade {
 	s, _ := c.cluster.View()
-	fork, ok := hardfork.Passed(s.Remembered())
-	if !ok || fork.Roll.Upgrade.Tag != tag || c.updater.View().Runs == tag {
+	fork, ok := hardfork.Passed(s.KnownOperations())
+	if !ok || fork.Roll.Upgrade.Tag != tag || c.updater.View().StartedTag == tag {
 		return nil
 	}
 	return fork.Roll.Upgrade
@@ -144,7 +144,7 @@ func (c *rollingMember) standAside(ctx context.Context, s *fsm.State, fork fsm.O
 	if node.Head.Num >= u.AtBlock && c.lease.Holds(s.Lease) {
 		return armPollInterval, c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", u.AtBlock))
 	}
-	current := armedRun{operation: fork.ID, run: node.Run, resumes: c.lease.Resumes()}
+	current := armedRun{operation: fork.ID, run: node.Run, resumes: c.lease.ResumeCount()}
 	if current == c.armedAside || node.State != "running" || node.Head.Num >= u.AtBlock {
 		return armPollInterval, nil
 	}

@@ -15,8 +15,8 @@ import (
 
 // excusedFrom adds an earlier step from which b was excused.
 func (w *operationFixture) excusedFrom(step string) *operationFixture {
-	part := fsm.Part{Member: "b", Incarnation: incB, Ended: 1, Cause: fsm.CauseGivenUp}
-	w.op.Steps = slices.Insert(w.op.Steps, len(w.op.Steps)-1, fsm.Step{Name: step, Parts: []fsm.Part{part}})
+	part := fsm.Assignment{Member: "b", Incarnation: incB, Ended: 1, Cause: fsm.CauseGivenUp}
+	w.op.Steps = slices.Insert(w.op.Steps, len(w.op.Steps)-1, fsm.Step{Name: step, Assignments: []fsm.Assignment{part}})
 	return w
 }
 

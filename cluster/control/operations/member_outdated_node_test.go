@@ -13,7 +13,7 @@ import (
 func TestAResumedStepRestartsAnOutdatedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b")
-		w.now().Parts[0].Incarnation = incC
+		w.now().Assignments[0].Incarnation = incC
 		setOutdated := func(a *memberFixture, outdated bool) {
 			a.node.mu.Lock()
 			defer a.node.mu.Unlock()

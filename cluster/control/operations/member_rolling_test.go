@@ -48,7 +48,7 @@ func (c *called) begin(call string) (end func()) {
 }
 
 func newFakeHome() *fakeHome {
-	return &fakeHome{view: UpdaterView{Tag: "v1", Runs: "v1", Config: "c1"}, block: func(context.Context, string, func(int, string)) error { return nil }}
+	return &fakeHome{view: UpdaterView{Tag: "v1", StartedTag: "v1", Config: "c1"}, block: func(context.Context, string, func(int, string)) error { return nil }}
 }
 
 func (h *fakeHome) do(ctx context.Context, call string, say func(int, string)) error {
@@ -104,7 +104,7 @@ func (h *fakeHome) Become(ctx context.Context, tag, config string, say func(int,
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if tag != "" {
-		h.view.Tag, h.view.Runs = tag, tag
+		h.view.Tag, h.view.StartedTag = tag, tag
 	}
 	if config != "" {
 		h.view.Config = config
@@ -135,7 +135,7 @@ func TestUpgradeResolves(t *testing.T) {
 		m := newMachine(t, g, "a", incA)
 		h := newFakeHome()
 		h.sum, m.updater = c.sum, h
-		if _, err := m.Upgrade(t.Context(), fsm.Upgrade{Tag: "v2", SHA256: c.asked}, nil, Terms{}); err != nil {
+		if _, err := m.Upgrade(t.Context(), fsm.Upgrade{Tag: "v2", SHA256: c.asked}, nil, RequestOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		if got := g.State.Operations[0].Roll.Upgrade.SHA256; got != c.want {
@@ -209,12 +209,12 @@ func (a *memberFixture) last() fsm.ReportOperation {
 
 // TestMemberRunsRollingSteps in each step, and after a restart of its process in the middle of it.
 func TestMemberRunsRollingSteps(t *testing.T) {
-	again := func(w *operationFixture) { w.now().Parts[0].Incarnation = incC }
+	again := func(w *operationFixture) { w.now().Assignments[0].Incarnation = incC }
 	runs := func(tag string) func(*memberFixture) {
-		return func(a *memberFixture) { a.home.view.Tag, a.home.view.Runs = tag, tag }
+		return func(a *memberFixture) { a.home.view.Tag, a.home.view.StartedTag = tag, tag }
 	}
 	wanted := func(h fsm.Home) func(*operationFixture) { return func(w *operationFixture) { w.s.Homes["b"] = h } }
-	refused := wanted(fsm.Home{Config: "c0", Refused: "c1"})
+	refused := wanted(fsm.Home{Config: "c0", RefusedConfig: "c1"})
 	for name, c := range map[string]struct {
 		w      *operationFixture
 		change func(*memberFixture)
@@ -331,7 +331,7 @@ func TestNoNodeIsStoppedForAStepThatIsOver(t *testing.T) {
 	for name, end := range map[string]func(*fsm.Operation){
 		"ended": func(o *fsm.Operation) { o.Outcome = fsm.Expired },
 		"on": func(o *fsm.Operation) {
-			o.Steps = append(slices.Clone(o.Steps), fsm.Step{Name: fsm.StepRestart, Assignee: "c", Parts: []fsm.Part{{Member: "c", Incarnation: incC}}})
+			o.Steps = append(slices.Clone(o.Steps), fsm.Step{Name: fsm.StepRestart, Assignee: "c", Assignments: []fsm.Assignment{{Member: "c", Incarnation: incC}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -404,7 +404,7 @@ func TestHungStep(t *testing.T) {
 		a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), hangs) // 50 s are left
 		for range 47 {
 			time.Sleep(time.Second)
-			if name, silent := a.manager.Slowest(); silent > 2*time.Second {
+			if name, silent := a.manager.StalestController(); silent > 2*time.Second {
 				t.Fatalf("%s has not come round for %s", name, silent)
 			}
 		}
@@ -497,10 +497,10 @@ func TestPutHome(t *testing.T) {
 	}{
 		"for the first time": {func(*fsm.State, *UpdaterView) {}, true},
 		"it offers something": {func(s *fsm.State, v *UpdaterView) {
-			s.Homes, v.Offers = map[string]fsm.Home{"b": {Runs: fsm.Runs{Tag: "v1", Config: "c1"}}}, "c2"
+			s.Homes, v.OfferedConfig = map[string]fsm.Home{"b": {Reported: fsm.NodeReport{Tag: "v1", Config: "c1"}}}, "c2"
 		}, true},
 		"the state says so already": {func(s *fsm.State, v *UpdaterView) {
-			s.Homes = map[string]fsm.Home{"b": {Runs: fsm.Runs{Tag: "v1", Config: "c1"}}}
+			s.Homes = map[string]fsm.Home{"b": {Reported: fsm.NodeReport{Tag: "v1", Config: "c1"}}}
 		}, false},
 		"not by a process that is not known yet": {func(s *fsm.State, _ *UpdaterView) {
 			m := s.Members["b"]

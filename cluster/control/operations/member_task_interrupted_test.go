@@ -12,17 +12,17 @@ import (
 
 func TestACanceledRestoreIsRolledBackIfAnEarlierRunMayHaveBegunIt(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*fsm.Part)
+		change func(*fsm.Assignment)
 		want   []string
 	}{
-		"nothing has begun":          {func(*fsm.Part) {}, nil},
-		"the manager was restarted":  {func(p *fsm.Part) { p.Incarnation = incC }, []string{"settle true"}},
-		"the node waited for blocks": {func(p *fsm.Part) { p.Percent = 50 }, []string{"settle true"}},
+		"nothing has begun":          {func(*fsm.Assignment) {}, nil},
+		"the manager was restarted":  {func(p *fsm.Assignment) { p.Incarnation = incC }, []string{"settle true"}},
+		"the node waited for blocks": {func(p *fsm.Assignment) { p.Percent = 50 }, []string{"settle true"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := taskAt(fsm.KindRestore, "", fsm.StepReplace, "b").with(withTask(func(task *fsm.Task) { task.Cancel = true }))
-				c.change(&w.now().Parts[0])
+				c.change(&w.now().Assignments[0])
 				a, v := worksTask(t, w)
 				advanceTime(10 * time.Second)
 				if got := v.said(); !slices.Equal(got, c.want) || a.last().Fault == "" {
@@ -155,9 +155,9 @@ func TestASweepOutlastsElections(t *testing.T) {
 	for _, tookEffect := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := taskAt(fsm.KindSweep, "", fsm.StepSweep, "b").with(withTask(func(task *fsm.Task) { task.Unknown = true }))
-			var stranger Fate
+			var stranger SweepAction
 			a, _ := worksTask(t, w, func(a *memberFixture, v *fakeVault) {
-				v.sweeps = func(fate func(string) Fate, dropped func(context.Context, string) error) error {
+				v.sweeps = func(fate func(string) SweepAction, dropped func(context.Context, string) error) error {
 					stranger = fate("stranger")
 					return dropped(t.Context(), "gone")
 				}

@@ -23,7 +23,7 @@ type fakeVault struct {
 	block    func(ctx context.Context, call string, say func(int, string)) error
 	expired  []string
 	dirty    string
-	sweeps   func(fate func(string) Fate, dropped func(context.Context, string) error) error
+	sweeps   func(fate func(string) SweepAction, dropped func(context.Context, string) error) error
 	scans    []fsm.Backup
 	unproved map[string]bool // of those, by id
 	forgets  func(needed func(string) bool)
@@ -70,14 +70,14 @@ func (v *fakeVault) Replace(ctx context.Context, t BackupTask, say says) error {
 func (v *fakeVault) Settle(ctx context.Context, t BackupTask, back bool) error {
 	return v.do(ctx, fmt.Sprintf("settle %v", back), t, nil)
 }
-func (v *fakeVault) Store(ctx context.Context, t BackupTask, say says) (fsm.Stored, error) {
+func (v *fakeVault) Store(ctx context.Context, t BackupTask, say says) (fsm.BackupContents, error) {
 	return someStored, v.do(ctx, "store", t, say)
 }
 func (v *fakeVault) Check(ctx context.Context, t BackupTask, say says) (string, error) {
 	return "all is well", v.do(ctx, "check", t, say)
 }
 
-func (v *fakeVault) Sweep(ctx context.Context, t BackupTask, fate func(string) Fate, dropped func(context.Context, string) error, say says) (string, error) {
+func (v *fakeVault) Sweep(ctx context.Context, t BackupTask, fate func(string) SweepAction, dropped func(context.Context, string) error, say says) (string, error) {
 	if v.sweeps != nil {
 		return "swept", errors.Join(v.do(ctx, "sweep", t, say), v.sweeps(fate, dropped))
 	}
@@ -154,7 +154,7 @@ func (v *fakeVault) LoadLocal() (fsm.Operation, error) {
 	return v.local, nil
 }
 
-var someStored = fsm.Stored{ChainID: strings.Repeat("c1", 32), First: 1, Head: 9, Files: 1, Size: 10, Data: 10, Stored: 5, Manifest: strings.Repeat("e3", 32)}
+var someStored = fsm.BackupContents{ChainID: strings.Repeat("c1", 32), First: 1, Head: 9, Files: 1, Size: 10, Data: 10, Stored: 5, Manifest: strings.Repeat("e3", 32)}
 
 // runTasks runs b's backup controller until the returned function is called.
 func runTasks(t *testing.T, a *memberFixture) (end func()) {
@@ -174,9 +174,9 @@ func runTasks(t *testing.T, a *memberFixture) (end func()) {
 // worksTask runs b's controller in a synctest bubble.
 func worksTask(t *testing.T, w *operationFixture, change ...func(*memberFixture, *fakeVault)) (*memberFixture, *fakeVault) {
 	t.Helper()
-	for i := range w.now().Parts { // the bubble has its own clock
+	for i := range w.now().Assignments { // the bubble has its own clock
 		w.op.Deadline = w.at.Add(2 * time.Hour).UnixMilli()
-		w.now().Parts[i].Member = "b"
+		w.now().Assignments[i].Member = "b"
 	}
 	w.s.Backups = map[string]fsm.Backup{
 		tasked: {ID: tasked, Copies: fsm.CopiesData, Repository: "main", State: fsm.BackupRunning, Operation: w.op.ID, Member: "b"},
@@ -184,7 +184,7 @@ func worksTask(t *testing.T, w *operationFixture, change ...func(*memberFixture,
 		"else": {ID: "else", Copies: fsm.CopiesData, Repository: "other", State: fsm.BackupDone, Of: someStored},
 		"gone": {ID: "gone", Copies: fsm.CopiesData, Repository: "main", State: fsm.BackupExpired, Of: someStored},
 	}
-	w.s.Dropped = []fsm.Dropped{{ID: "before", Repository: "main"}, {ID: "elsewhere", Repository: "other"}}
+	w.s.Dropped = []fsm.DroppedBackup{{ID: "before", Repository: "main"}, {ID: "elsewhere", Repository: "other"}}
 	v := newFakeVault()
 	a := runMember(t, w, func(a *memberFixture) {
 		a.backups = v
@@ -326,10 +326,10 @@ func TestWhatABackupMayReferTo(t *testing.T) {
 func TestASweepAsksTheState(t *testing.T) {
 	for _, unknown := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			fates := map[string]Fate{}
+			fates := map[string]SweepAction{}
 			var drop error
 			a, _ := worksTask(t, taskAt(fsm.KindSweep, "", fsm.StepSweep, "b").with(withTask(func(task *fsm.Task) { task.Unknown = unknown })), func(_ *memberFixture, v *fakeVault) {
-				v.sweeps = func(fate func(string) Fate, dropped func(context.Context, string) error) error {
+				v.sweeps = func(fate func(string) SweepAction, dropped func(context.Context, string) error) error {
 					for _, id := range []string{"done", "gone", tasked, "stranger", "NO ID"} {
 						fates[id] = fate(id)
 					}
@@ -338,7 +338,7 @@ func TestASweepAsksTheState(t *testing.T) {
 				}
 			})
 			advanceTime(3 * time.Second)
-			want := map[string]Fate{"done": FateKeep, "gone": FateDrop, tasked: FateKeep, "stranger": FateUnknown, "NO ID": FateUnknown}
+			want := map[string]SweepAction{"done": FateKeep, "gone": FateDrop, tasked: FateKeep, "stranger": FateUnknown, "NO ID": FateUnknown}
 			if unknown {
 				want["stranger"], want["NO ID"] = FateDrop, FateKeep
 			}
@@ -671,7 +671,7 @@ func TestWhatStopsTheNodeGoesFirst(t *testing.T) {
 		a.group.Set(func(s *fsm.State) {
 			o := s.Operations[0]
 			o.ID, o.Kind, o.Task = 60, fsm.KindBackup, &fsm.Task{Repository: "main", Copies: fsm.CopiesData, Backup: tasked, Member: "b", Limit: 1000}
-			o.Steps = []fsm.Step{{Name: fsm.StepCopy, Assignee: "b", Since: o.Steps[0].Since, Parts: []fsm.Part{{Member: "b", Incarnation: incB}}}}
+			o.Steps = []fsm.Step{{Name: fsm.StepCopy, Assignee: "b", Since: o.Steps[0].Since, Assignments: []fsm.Assignment{{Member: "b", Incarnation: incB}}}}
 			s.Operations = append(slices.Clone(s.Operations), o)
 		})
 		advanceTime(10 * time.Second)

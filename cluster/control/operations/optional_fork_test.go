@@ -23,7 +23,7 @@ func TestNoOptionalWorkBeginsNearAHardFork(t *testing.T) {
 			t.Errorf("%d blocks before: got %q for a plan, want it to fire: %t", before, got, wantWork)
 		}
 		w := rollingAt(fsm.KindRestart, fsm.StepValidate).besideFork(before)
-		w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Tag: "v1", Config: "old", Offers: "new", Auto: true}}
+		w.s.Homes["b"] = fsm.Home{Reported: fsm.NodeReport{Tag: "v1", Config: "old", OfferedConfig: "new", Auto: true}}
 		if got := planRollout(w.s, w.peers, w.at); (len(got) > 0) != wantWork {
 			t.Errorf("%d blocks before: got %v to roll out, want a rollout: %t", before, got, wantWork)
 		}

@@ -75,5 +75,5 @@ func (p *planView) firstToRestart(ids []string) string {
 func (p *planView) down(id string) bool {
 	r := p.peers[id].Report
 	return slices.Contains([]string{"backoff", "failed", "stopped"}, r.Node) || r.Problems&health.NodeOutdated != 0 ||
-		slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted })
+		slices.ContainsFunc(r.Watch.Rooms, func(room health.LowSpace) bool { return room.Exhausted })
 }

@@ -18,7 +18,7 @@ func TestNothingIsRefusedToProtectStoppedProduction(t *testing.T) {
 		}
 		return w
 	}
-	full := func(p *health.Peer) { p.Report.Watch.Rooms = []health.Room{{Exhausted: true}} }
+	full := func(p *health.Peer) { p.Report.Watch.Rooms = []health.LowSpace{{Exhausted: true}} }
 	signed := func(p *health.Peer) { p.Report.Signed.Slot = 1 << 30 }
 	earlier := func(w *operationFixture) { w.op.Started = w.s.Lease.Last.UnixMilli() - 1 }
 	for name, c := range map[string]struct {
@@ -43,9 +43,9 @@ func TestNothingIsRefusedToProtectStoppedProduction(t *testing.T) {
 }
 
 func TestARolloutThatKeptANodeDownIsNotRepeated(t *testing.T) {
-	rejected := []fsm.Part{{Member: "b", Ended: 1, Fault: "no memory", Cause: fsm.CauseRejected}}
+	rejected := []fsm.Assignment{{Member: "b", Ended: 1, Fault: "no memory", Cause: fsm.CauseRejected}}
 	o := fsm.Operation{Kind: fsm.KindRollout, Outcome: fsm.Failed, Roll: &fsm.Roll{Members: []string{"b"}}}
-	o.Steps = []fsm.Step{{Name: fsm.StepRestart, Parts: rejected}, {Name: fsm.StepUndo, Parts: rejected}}
+	o.Steps = []fsm.Step{{Name: fsm.StepRestart, Assignments: rejected}, {Name: fsm.StepUndo, Assignments: rejected}}
 	if !harmedNode(o) {
 		t.Error("got a harmless failure, want one that only an operator repeats")
 	}

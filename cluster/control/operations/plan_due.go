@@ -35,9 +35,9 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	return time.UnixMilli(next).UTC(), nil
 }
 
-// Closest returns the shortest gap between two due times of a cron expression, capped at a day. least is the shortest
+// ShortestCronGap returns the shortest gap between two due times of a cron expression, capped at a day. least is the shortest
 // gap allowed.
-func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
+func ShortestCronGap(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest, err := due.ShortestGap(cron, after, least)
 	if err != nil {
 		return 0, newPlanError(err.Error())

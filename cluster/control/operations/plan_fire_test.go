@@ -69,7 +69,7 @@ func TestClosest(t *testing.T) {
 		"* * * * *": time.Minute, "0,5 3 1 * *": 5 * time.Minute, "*/10 * * * *": 10 * time.Minute, "58 23 * * *": 24 * time.Hour, "0 3,4 * * 0": time.Hour,
 		"0 0 29 2 *": 24 * time.Hour, "0,9 0 29 2 *": 24 * time.Hour, // only the first 29th of February is near enough
 	} {
-		if got, err := Closest(cron, after, 10*time.Minute); err != nil || got != want {
+		if got, err := ShortestCronGap(cron, after, 10*time.Minute); err != nil || got != want {
 			t.Errorf("%s: %s, %v", cron, got, err)
 		}
 	}
@@ -307,7 +307,7 @@ func TestAPlanFiresOnce(t *testing.T) {
 				case fsm.Canceled:
 					_ = apply(fsm.CancelOperation{ID: o.ID})
 				case fsm.Failed:
-					if err := apply(fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.Number(), Outcome: outcome}); err != nil {
+					if err := apply(fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.StepNumber(), Outcome: outcome}); err != nil {
 						t.Fatal(err)
 					}
 				}

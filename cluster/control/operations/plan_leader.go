@@ -98,7 +98,7 @@ func (m *Coordinator) fireInputFor(s *fsm.State, p fsm.Plan, since time.Time) fi
 // fire proposes the entry, and backs off after a refusal.
 func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) error {
 	err := control.Propose(ctx, c.cluster, f, "")
-	if !control.Refused(err) {
+	if !control.OnlyRefusals(err) {
 		delete(c.refusedPlans, f.ID)
 		return err
 	}

@@ -62,7 +62,7 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 // state still has the first of them.
 func (in fireInput) retriesUsed() (used int, whole bool) {
 	operations := 0
-	for _, o := range in.state.Remembered() {
+	for _, o := range in.state.KnownOperations() {
 		if o.Task != nil && o.Task.Plan == in.plan.ID && o.Started >= in.plan.Fired {
 			operations++
 			whole = whole || o.Started == in.plan.Fired
@@ -117,7 +117,7 @@ func failedSweepers(s *fsm.State, repository string, now time.Time) []string {
 // failedMembers returns the members whose latest matching backup operation failed, the most recent failure last.
 func failedMembers(s *fsm.State, matches func(fsm.Operation) bool) []string {
 	var list []string
-	for _, o := range s.Remembered() {
+	for _, o := range s.KnownOperations() {
 		if o.Task == nil || o.Outcome == fsm.Canceled || !matches(o) {
 			continue
 		}

@@ -41,7 +41,7 @@ func (w runningPlan) pass(d time.Duration) (operations int) {
 		}
 		for _, o := range w.s.RunningOperations() {
 			operations++
-			w.apply(fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.Number(), Outcome: fsm.Failed})
+			w.apply(fsm.FinishOperation{ID: o.ID, Step: o.Current().Name, Number: o.StepNumber(), Outcome: fsm.Failed})
 		}
 	}
 	return operations

@@ -25,7 +25,7 @@ type planInput struct {
 // decision is the next action. Exactly one of advance, handoff, giveUp, crash, failTrial, cancel, finish and wait is
 // set.
 type decision struct {
-	advance         *fsm.TurnOperation
+	advance         *fsm.StartNextStep
 	handoff         string               // the member to hand production to
 	giveUp          *fsm.ReportOperation // a failure that the leader reports on a member's behalf
 	crash           *fsm.NoteCrash
@@ -64,11 +64,11 @@ func (p *planView) late() bool { return p.millis() > p.op.Deadline }
 
 // fault returns the failures of a step that is over or past its deadline.
 func (p *planView) fault() string {
-	if p.step.Over() {
+	if p.step.Finished() {
 		return p.step.Faults()
 	}
 	var faults []string
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		switch {
 		case part.Fault != "":
 			faults = append(faults, part.Member+": "+part.Fault)
@@ -141,5 +141,5 @@ func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
 		}
 		reason += part.Member + " does not serve: " + p.peers[part.Member].Report.Unserved
 	}
-	return decision{finish: &fsm.FinishOperation{ID: p.op.ID, Step: p.step.Name, Number: p.op.Number(), Outcome: outcome, Reason: reason}}
+	return decision{finish: &fsm.FinishOperation{ID: p.op.ID, Step: p.step.Name, Number: p.op.StepNumber(), Outcome: outcome, Reason: reason}}
 }

@@ -55,7 +55,7 @@ func TestRollingWithAReader(t *testing.T) {
 
 func TestAHeldReaderIsLeftOut(t *testing.T) {
 	w := rollingAt(fsm.KindRestart, fsm.StepValidate).reader("b", "")
-	w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Auto: true, Config: "old", Offers: "new"}}
+	w.s.Homes["b"] = fsm.Home{Reported: fsm.NodeReport{Auto: true, Config: "old", OfferedConfig: "new"}}
 	if ids, offers := restartableMembers(w.s, w.peers), planRollout(w.s, w.peers, w.at); ids != nil || offers["b"] != "new" {
 		t.Errorf("not held: members %q, offers %q", ids, offers)
 	}

@@ -52,7 +52,7 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 			return fmt.Sprintf("%s was %s, but is no longer fit: %s", id, how, reason), id
 		}
 		if reason := p.absenceReason(id); reason != "" {
-			return control.Explain(id, reason), id
+			return control.ExplainUnfit(id, reason), id
 		}
 		if reason, blamed := p.peersBlocker(id); blamed {
 			return reason, id
@@ -61,10 +61,10 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 		}
 	}
 	if reason := p.absenceReason(target); reason != "" {
-		return control.Explain(target, reason), target
+		return control.ExplainUnfit(target, reason), target
 	}
 	for _, id := range p.state.MemberIDs() {
-		if o, ok := p.state.Working(id); ok && o.ID != p.op.ID {
+		if o, ok := p.state.OperationStopping(id); ok && o.ID != p.op.ID {
 			return fmt.Sprintf("%s's node was stopped by %s %d", id, o.Kind, o.ID), id
 		}
 	}
@@ -92,10 +92,10 @@ func (p *planView) notProducingReason() string {
 		return fmt.Sprintf("the holder %s was restarted", p.holder)
 	}
 	if reason := p.unfitReason(p.holder); reason != "" {
-		return "the holder " + control.Explain(p.holder, reason)
+		return "the holder " + control.ExplainUnfit(p.holder, reason)
 	}
 	if reason := p.absenceReason(p.holder); reason != "" {
-		return "the holder " + control.Explain(p.holder, reason)
+		return "the holder " + control.ExplainUnfit(p.holder, reason)
 	}
 	return ""
 }

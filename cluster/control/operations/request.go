@@ -2,8 +2,8 @@ package operations
 
 import "time"
 
-// Terms are the part of a request that all kinds of operation share.
-type Terms struct {
+// RequestOptions are the part of a request that all kinds of operation share.
+type RequestOptions struct {
 	// Limit is the time for each step of a backup operation, or for each node of a rolling one, from stopping it to the
 	// health check. 0 uses the configured limit.
 	Limit time.Duration

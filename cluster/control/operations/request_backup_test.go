@@ -35,11 +35,11 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		}
 	}
 	data := func(m *machine) (uint64, error) {
-		return m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{})
+		return m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, RequestOptions{})
 	}
 	restore := func(id, backup string) func(*machine) (uint64, error) {
 		return func(m *machine) (uint64, error) {
-			return m.StartTask(t.Context(), fsm.KindRestore, fsm.Task{Backup: backup, Member: id}, Terms{})
+			return m.StartTask(t.Context(), fsm.KindRestore, fsm.Task{Backup: backup, Member: id}, RequestOptions{})
 		}
 	}
 	for name, c := range map[string]struct {
@@ -57,11 +57,13 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		"of what there is not":    {nil, restore("b", "none"), fsm.ErrNoBackup, "none"},
 		"of nobody's node":        {nil, restore("x", "done"), fsm.ErrMember, "x"},
 		"a repository nobody has": {nil, func(m *machine) (uint64, error) {
-			return m.StartTask(t.Context(), fsm.KindScan, fsm.Task{Repository: "y"}, Terms{})
+			return m.StartTask(t.Context(), fsm.KindScan, fsm.Task{Repository: "y"}, RequestOptions{})
 		}, ErrBackupRefused, `has no repository "y"`},
-		"a sweep": {nil, func(m *machine) (uint64, error) { return m.StartTask(t.Context(), fsm.KindSweep, fsm.Task{}, Terms{}) }, nil, ""},
+		"a sweep": {nil, func(m *machine) (uint64, error) {
+			return m.StartTask(t.Context(), fsm.KindSweep, fsm.Task{}, RequestOptions{})
+		}, nil, ""},
 		"a verification": {nil, func(m *machine) (uint64, error) {
-			return m.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: "done"}, Terms{})
+			return m.StartTask(t.Context(), fsm.KindVerify, fsm.Task{Backup: "done"}, RequestOptions{})
 		}, nil, ""},
 		"a plan that is run":       {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, nil, ""},
 		"and nobody is fit for it": {sick("b", "c"), func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, ErrBackupRefused, "no member can do it"},
@@ -133,10 +135,10 @@ func TestAQueuedBackup(t *testing.T) {
 		w.s.Operations = taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").listed()
 		w.sick("b")
 	})
-	if _, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{}); !errors.Is(err, ErrBackupRefused) {
+	if _, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, RequestOptions{}); !errors.Is(err, ErrBackupRefused) {
 		t.Errorf("at once: %v", err)
 	}
-	id, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{Queue: time.Minute})
+	id, err := m.StartTask(t.Context(), fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, RequestOptions{Queue: time.Minute})
 	if o, _ := m.group.State.Operation(id); err != nil || o.Current().Name != fsm.StepQueued {
 		t.Errorf("%v, %+v", err, o)
 	}
@@ -210,7 +212,7 @@ func TestARestoreShortensAHistoryOnlyWithConsent(t *testing.T) {
 			})
 			consent := r.acceptLoss || r.replace
 			task := fsm.Task{Backup: "done", Member: "b", ReplaceHistory: r.replace}
-			id, err := m.StartTask(t.Context(), fsm.KindRestore, task, Terms{AcceptHistoryLoss: r.acceptLoss})
+			id, err := m.StartTask(t.Context(), fsm.KindRestore, task, RequestOptions{AcceptHistoryLoss: r.acceptLoss})
 			o, started := m.group.State.Operation(id)
 			switch wantRefusal := c.needsConsent && !consent; {
 			case started == wantRefusal || errors.Is(err, ErrBackupRefused) != wantRefusal:

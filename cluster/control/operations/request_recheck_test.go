@@ -14,12 +14,12 @@ import (
 
 func TestARequestOutlastsADifferenceBetweenReports(t *testing.T) {
 	for name, request := range map[string]func(context.Context, *machine) (uint64, error){
-		"restart": func(ctx context.Context, m *machine) (uint64, error) { return m.Restart(ctx, "", Terms{}) },
+		"restart": func(ctx context.Context, m *machine) (uint64, error) { return m.Restart(ctx, "", RequestOptions{}) },
 		"upgrade": func(ctx context.Context, m *machine) (uint64, error) {
-			return m.Upgrade(ctx, fsm.Upgrade{Tag: "v2.0.0"}, nil, Terms{})
+			return m.Upgrade(ctx, fsm.Upgrade{Tag: "v2.0.0"}, nil, RequestOptions{})
 		},
 		"backup": func(ctx context.Context, m *machine) (uint64, error) {
-			return m.StartTask(ctx, fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, Terms{})
+			return m.StartTask(ctx, fsm.KindBackup, fsm.Task{Copies: fsm.CopiesData}, RequestOptions{})
 		},
 		"plan run": func(ctx context.Context, m *machine) (uint64, error) { return m.RunPlan(ctx, "nightly", "") },
 		"handoff":  func(ctx context.Context, m *machine) (uint64, error) { return m.manager.Handoff(ctx, "b", "now", "") },

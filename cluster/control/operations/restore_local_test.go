@@ -24,7 +24,7 @@ func TestAResumedLocalRestoreGetsItsTimeAgain(t *testing.T) {
 			restores.publish(fsm.Operation{
 				Kind: fsm.KindRestore, Outcome: fsm.Running, Strict: c.strict,
 				Task:     &fsm.Task{Given: true, Limit: time.Hour.Milliseconds()},
-				Steps:    []fsm.Step{{Name: fsm.StepFetch, Parts: []fsm.Part{{Member: "b"}}}},
+				Steps:    []fsm.Step{{Name: fsm.StepFetch, Assignments: []fsm.Assignment{{Member: "b"}}}},
 				Deadline: testNow.Add(-time.Minute).UnixMilli(),
 			})
 			ctx, end := restores.withDeadline(t.Context())

@@ -81,7 +81,7 @@ func planRetention(s *fsm.State, repository string, expired func(string, []fsm.B
 		case slices.Contains(gone, b.ID):
 			why = "no retention rule keeps it"
 		}
-		if why == "" || b.Pinned || s.Newest(b) || inUse(s, b.ID) {
+		if why == "" || b.Pinned || s.IsNewestBackup(b) || inUse(s, b.ID) {
 			continue
 		}
 		list = append(list, fsm.ExpireBackup{ID: b.ID, Why: why, Retention: true, Expires: b.Expires})
@@ -122,7 +122,7 @@ func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 			continue
 		}
 		err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindSweep, t, 0), "")
-		if !control.Refused(err) {
+		if !control.OnlyRefusals(err) {
 			return retentionInterval, err
 		}
 		errs = errors.Join(errs, err)
@@ -135,7 +135,7 @@ func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 func planSweep(s *fsm.State, now time.Time) []string {
 	due := map[string]bool{}
 	for _, b := range s.Backups {
-		if condemned, _ := s.Condemned(b.Repository, b.ID); condemned {
+		if condemned, _ := s.ShouldSweep(b.Repository, b.ID); condemned {
 			due[b.Repository] = true
 		}
 	}
@@ -152,7 +152,7 @@ func planSweep(s *fsm.State, now time.Time) []string {
 func nextSweep(s *fsm.State, repository string) time.Time {
 	failures := 0
 	ended := int64(0)
-	for _, o := range slices.Backward(s.Remembered()) {
+	for _, o := range slices.Backward(s.KnownOperations()) {
 		if o.Kind != fsm.KindSweep || o.Task == nil || o.Task.Repository != repository || o.Outcome == fsm.Running {
 			continue
 		}

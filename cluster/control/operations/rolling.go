@@ -92,7 +92,7 @@ func (p *rollPlan) planStep() decision {
 	if d, ok := p.keepForkMoving(); ok {
 		return d
 	}
-	if !p.step.Over() && (!p.late() || awaitsBlock(p.op)) {
+	if !p.step.Finished() && (!p.late() || awaitsBlock(p.op)) {
 		return p.planRunningStep()
 	}
 	fault := p.fault()
@@ -112,7 +112,7 @@ func (p *rollPlan) planStep() decision {
 	switch {
 	case fault != "":
 		return p.undo(fault)
-	case p.roll.Cancel && p.crashFault() == "" && len(p.state.Left(p.op)) > 0:
+	case p.roll.Cancel && p.crashFault() == "" && len(p.state.RemainingMembers(p.op)) > 0:
 		return p.finish(fsm.Canceled, p.endReason())
 	}
 	return p.next()
@@ -125,7 +125,7 @@ func (p *rollPlan) planDeadline() int64 {
 		_, child := p.failedHandoffTargets()
 		return max(last, child.Ended) + fsm.PlanTime
 	}
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		last = max(last, part.Ended)
 	}
 	return min(last+fsm.PlanTime, p.op.Deadline) // a member's clock may be ahead
@@ -136,8 +136,8 @@ func (p *rollPlan) advanceTo(step string, deadline time.Duration, fault string, 
 	if step == fsm.StepStage || step == fsm.StepTrigger {
 		maxDeadline = maxWait
 	}
-	return decision{advance: &fsm.TurnOperation{
-		ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Fault: fault,
+	return decision{advance: &fsm.StartNextStep{
+		ID: p.op.ID, Number: p.op.StepNumber(), Step: step, Members: members, Fault: fault,
 		Deadline: p.at.Add(min(deadline, maxDeadline)).UnixMilli(),
 	}}
 }
@@ -161,13 +161,13 @@ func (p *rollPlan) planValidation() decision {
 	if p.op.Kind != fsm.KindUpgrade {
 		return p.afterProgramChecks()
 	}
-	left := p.state.Left(p.op)
+	left := p.state.RemainingMembers(p.op)
 	var missing []string
 	for _, id := range left {
 		switch {
 		case p.absenceReason(id) != "":
 			missing = append(missing, id+" "+p.absenceReason(id))
-		case p.state.Homes[id].Runs.Tag == "" && !p.down(id): // the upgrade may fix a node that cannot start
+		case p.state.Homes[id].Reported.Tag == "" && !p.down(id): // the upgrade may fix a node that cannot start
 			missing = append(missing, id+" has not reported which version its node runs: "+
 				"check that its home was created by roundtable init")
 		}
@@ -176,7 +176,7 @@ func (p *rollPlan) planValidation() decision {
 	switch {
 	case len(missing) > 0 && !forkGoesOn:
 		return p.waitUntil(p.planDeadline(), strings.Join(missing, "; "))
-	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
+	case p.state.IsNoOpUpgrade(p.op) && !slices.ContainsFunc(left, p.down):
 		return p.finish(fsm.Done, "all nodes already run "+p.roll.Upgrade.Tag)
 	}
 	return p.advanceTo(fsm.StepStage, stageTimeout, "", left...)
@@ -191,14 +191,14 @@ func (p *rollPlan) planAfterStaging() decision {
 	forkIsFar := u.HardFork && head+armBlocks < u.AtBlock
 	hasOtherTrigger := (!u.HardFork && u.AtBlock != 0) || u.Feature != "" || u.Row != nil
 	switch {
-	case len(p.state.Left(p.op)) == 0:
+	case len(p.state.RemainingMembers(p.op)) == 0:
 		return p.failWithoutMembers()
 	case u.HardFork && head == 0:
 		return p.waitUntil(p.planDeadline(), "the head block is not known yet")
 	case u.HardFork && head+minForkLeadBlocks > u.AtBlock:
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
 	case !waited && (forkIsFar || hasOtherTrigger):
-		return p.advanceTo(fsm.StepTrigger, maxWait, "", p.state.Left(p.op)...)
+		return p.advanceTo(fsm.StepTrigger, maxWait, "", p.state.RemainingMembers(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {
 		if other.ID != p.op.ID && other.Disruptive() {
@@ -208,7 +208,7 @@ func (p *rollPlan) planAfterStaging() decision {
 	}
 	switch reverting := p.awaitedRevert(); {
 	case u.HardFork:
-		return p.advanceTo(fsm.StepArm, max(armTimeout, timeOfBlocks(u.AtBlock-head)), "", p.state.Left(p.op)...)
+		return p.advanceTo(fsm.StepArm, max(armTimeout, timeOfBlocks(u.AtBlock-head)), "", p.state.RemainingMembers(p.op)...)
 	case reverting != "":
 		return p.waitUntil(p.planDeadline()+busyTimeout.Milliseconds(),
 			reverting+" must return to its previous configuration first")
@@ -223,7 +223,7 @@ func (p *rollPlan) planRunningStep() decision {
 		return d
 	}
 	var unfinished []string
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		if part.Ended == 0 {
 			unfinished = append(unfinished, part.Member)
 		}
@@ -239,7 +239,7 @@ func (p *rollPlan) planRunningStep() decision {
 		return p.waitBecause("%s holds the lease, and no standby can take over", unfinished[0])
 	}
 	// The holder is the last to take its snapshot for a hard fork.
-	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(unfinished) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
+	if part, _ := p.step.AssignmentOf(p.holder); p.step.Name == fsm.StepStage && len(unfinished) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
 		if fault := p.step.Faults(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
@@ -261,7 +261,7 @@ func (p *rollPlan) next() decision {
 	if d, ok := p.checkTrial(); ok {
 		return d
 	}
-	if len(p.state.Left(p.op)) == 0 {
+	if len(p.state.RemainingMembers(p.op)) == 0 {
 		return p.finishOnLastMember()
 	}
 	left := p.reachable()

@@ -35,8 +35,8 @@ func (p *rollPlan) planFork(fault string) decision {
 		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", at, head))
 	}
 	// The state machine refuses the step for a member whose version is unknown, as while its node has never started.
-	members := slices.DeleteFunc(p.state.Left(p.op), func(id string) bool {
-		return p.state.Homes[id].Tag == "" && p.state.Homes[id].Runs.Tag == ""
+	members := slices.DeleteFunc(p.state.RemainingMembers(p.op), func(id string) bool {
+		return p.state.Homes[id].Tag == "" && p.state.Homes[id].Reported.Tag == ""
 	})
 	if len(members) == 0 {
 		return p.waitUntil(p.planDeadline(), "no member has reported which version its node runs")
@@ -84,8 +84,8 @@ func (p *rollPlan) leftOutOfFork() []string {
 	if i < 0 {
 		return nil
 	}
-	return slices.DeleteFunc(p.state.Left(p.op), func(id string) bool {
-		_, included := p.op.Steps[i].Part(id)
+	return slices.DeleteFunc(p.state.RemainingMembers(p.op), func(id string) bool {
+		_, included := p.op.Steps[i].AssignmentOf(id)
 		return included
 	})
 }

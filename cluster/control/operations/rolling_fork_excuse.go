@@ -24,12 +24,12 @@ const (
 // wasExcused reports whether a member was excused from a step of an operation.
 func wasExcused(o fsm.Operation, step, id string) bool {
 	return slices.ContainsFunc(o.Steps, func(s fsm.Step) bool {
-		part, _ := s.Part(id)
+		part, _ := s.AssignmentOf(id)
 		return s.Name == step && part.Has(fsm.CauseGivenUp)
 	})
 }
 
-func succeeded(part fsm.Part) bool {
+func succeeded(part fsm.Assignment) bool {
 	return part.Ended != 0 && part.Fault == "" && !part.Has(fsm.CauseGivenUp)
 }
 
@@ -41,13 +41,13 @@ func (p *rollPlan) withinBlocks(blocks uint32) bool {
 
 // keepForkMoving ends the parts that would hold up a hard fork before its block.
 func (p *rollPlan) keepForkMoving() (d decision, ok bool) {
-	if !hardfork.Is(p.op) || p.step.Over() {
+	if !hardfork.Is(p.op) || p.step.Finished() {
 		return d, false
 	}
 	if p.step.Name == fsm.StepTrigger {
 		return p.endForkWait()
 	}
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		if why := p.excuseFor(part); why != "" {
 			return p.excuse(part, why), true
 		}
@@ -56,13 +56,13 @@ func (p *rollPlan) keepForkMoving() (d decision, ok bool) {
 }
 
 // excuseFor returns why the leader stops waiting for a part of a step that prepares a hard fork, or "".
-func (p *rollPlan) excuseFor(part fsm.Part) string {
+func (p *rollPlan) excuseFor(part fsm.Assignment) string {
 	var timeIsUp bool
 	switch {
 	case part.Ended != 0:
 		return ""
 	case p.step.Name == fsm.StepStage:
-		othersAreReady := slices.ContainsFunc(p.step.Parts, succeeded)
+		othersAreReady := slices.ContainsFunc(p.step.Assignments, succeeded)
 		timeIsUp = othersAreReady && (p.late() || p.withinBlocks(stageCutoffBlocks))
 	case p.step.Name == fsm.StepArm:
 		timeIsUp = p.late() || p.withinBlocks(armCutoffBlocks)
@@ -84,14 +84,14 @@ func (p *rollPlan) excuseFor(part fsm.Part) string {
 // holdsUpSnapshots reports whether a member's node has been down for long in the staging, while others run. The members
 // take their snapshots in turn, so the others might never get theirs.
 func (p *rollPlan) holdsUpSnapshots(id string) bool {
-	runs := func(part fsm.Part) bool { return p.alive(part.Member) && !p.down(part.Member) }
+	runs := func(part fsm.Assignment) bool { return p.alive(part.Member) && !p.down(part.Member) }
 	isLong := p.millis()-p.step.Since > silenceLimit.Milliseconds()
-	return isLong && p.down(id) && slices.ContainsFunc(p.step.Parts, runs)
+	return isLong && p.down(id) && slices.ContainsFunc(p.step.Assignments, runs)
 }
 
-func (p *rollPlan) excuse(part fsm.Part, why string) decision {
+func (p *rollPlan) excuse(part fsm.Assignment, why string) decision {
 	return decision{giveUp: &fsm.ReportOperation{
-		ID: p.op.ID, Number: p.op.Number(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
+		ID: p.op.ID, Number: p.op.StepNumber(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
 		Percent: part.Percent, Text: why, Ended: true, Cause: fsm.CauseGivenUp,
 	}}
 }
@@ -103,7 +103,7 @@ func (p *rollPlan) endForkWait() (d decision, ok bool) {
 		return d, false
 	}
 	runs := func(id string) bool { return p.alive(id) && p.peers[id].Report.Node == "running" }
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		if part.Ended == 0 && runs(part.Member) {
 			return p.excuse(part, "it did not report the block in time"), true
 		}
@@ -118,11 +118,11 @@ const requestedAgain = ", so the hard fork is requested again for the present me
 
 // stagedNowhere returns each member's reason if all were excused from installing the version, or "".
 func (p *rollPlan) stagedNowhere() string {
-	if p.step.Name != fsm.StepStage || slices.ContainsFunc(p.step.Parts, succeeded) {
+	if p.step.Name != fsm.StepStage || slices.ContainsFunc(p.step.Assignments, succeeded) {
 		return ""
 	}
 	var reasons []string
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		reasons = append(reasons, part.Member+": "+part.Text)
 	}
 	return strings.Join(reasons, "; ")

@@ -117,7 +117,7 @@ func TestALeaseThatComesAtTheFork(t *testing.T) {
 // implies that the block exists.
 func TestWhoHasTheVersionWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := toFork(t, func(a *memberFixture) { a.home.view.Tag, a.home.view.Runs = "v2", "v2" })
+		a := toFork(t, func(a *memberFixture) { a.home.view.Tag, a.home.view.StartedTag = "v2", "v2" })
 		time.Sleep(time.Second)
 		if r := a.last(); r.Ended {
 			t.Errorf("before the block: %+v", r)

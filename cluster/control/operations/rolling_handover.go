@@ -102,7 +102,7 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 		return p.wait("no standby can take over: none has reported yet") // normal, so not shown as a problem
 	case to == "":
 		return p.waitUntil(p.planDeadline(), "no standby can take over: "+
-			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
+			cmp.Or(control.UnfitReasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
 	case p.late(): // a handoff would not finish in time
 		return p.waitUntil(p.planDeadline(), "production was not handed over in time")
 	}

@@ -10,7 +10,7 @@ import (
 func (w *operationFixture) storing(id string) *operationFixture {
 	w.s.Operations = append(w.s.Operations, fsm.Operation{
 		ID: 900, Kind: fsm.KindBackup, Outcome: fsm.Running, Task: &fsm.Task{Member: id},
-		Steps: []fsm.Step{{Name: fsm.StepStore, Parts: []fsm.Part{{Member: id}}}},
+		Steps: []fsm.Step{{Name: fsm.StepStore, Assignments: []fsm.Assignment{{Member: id}}}},
 	})
 	return w
 }

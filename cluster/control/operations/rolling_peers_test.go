@@ -13,7 +13,7 @@ import (
 )
 
 func (w *operationFixture) linked(id string, links *health.Links) *operationFixture {
-	return w.report(id, func(p *health.Peer) { p.Report.Reach = &health.Reach{Links: links} })
+	return w.report(id, func(p *health.Peer) { p.Report.Reach = &health.Connectivity{Links: links} })
 }
 
 // onlyWay leaves one member with an outside peer, on a chain with other producers.
@@ -49,7 +49,7 @@ func TestAWrongPeerStopsAtTheFirstNode(t *testing.T) {
 func TestProductionStaysOnTheOnlyWayToTheChain(t *testing.T) {
 	for fault, waits := range map[string]bool{"": true, "it has crashed": false} {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b").done("c", "b").ended("b", "").onlyWay("a")
-		move := decision{advance: &fsm.TurnOperation{Step: fsm.StepHandOver, Fault: fault}}
+		move := decision{advance: &fsm.StartNextStep{Step: fsm.StepHandOver, Fault: fault}}
 		if d := serializeHalts(planInput{state: w.s, op: w.op, peers: w.peers,
 			at: w.at}, move); (d.advance == nil) != waits {
 			t.Errorf("fault %q: got %+v, want a wait: %t", fault, d, waits)

@@ -50,7 +50,7 @@ func newModel(t *rapid.T) *model {
 		w.join(fmt.Sprintf("m%d", i))
 	}
 	for _, id := range w.s.MemberIDs() {
-		w.must(fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: "v1", Config: "c1"}})
+		w.must(fsm.PutHome{Member: id, Reported: fsm.NodeReport{Tag: "v1", Config: "c1"}})
 	}
 	w.lead()
 	return w
@@ -176,18 +176,18 @@ func (w *model) handoffs() {
 // work advances a member's part.
 func (w *model) work(id string) {
 	m, o := w.members[id], w.op()
-	part, ok := o.Current().Part(id)
+	part, ok := o.Current().AssignmentOf(id)
 	if !m.alive || !ok || part.Ended != 0 {
 		return
 	}
-	if m.step != o.Number() {
-		m.step, m.done, m.wait = o.Number(), false, rapid.IntRange(0, 8).Draw(w.t, "before")
+	if m.step != o.StepNumber() {
+		m.step, m.done, m.wait = o.StepNumber(), false, rapid.IntRange(0, 8).Draw(w.t, "before")
 	}
 	if m.wait--; m.wait >= 0 {
 		return
 	}
 	m.wait = rapid.IntRange(0, 8).Draw(w.t, "work")
-	report := fsm.ReportOperation{ID: o.ID, Number: o.Number(), Member: id, Incarnation: w.s.Members[id].Incarnation, Ended: true}
+	report := fsm.ReportOperation{ID: o.ID, Number: o.StepNumber(), Member: id, Incarnation: w.s.Members[id].Incarnation, Ended: true}
 	if o.Current().Name == fsm.StepFork {
 		if uint32(w.slot()) < o.Roll.Upgrade.AtBlock {
 			return
@@ -329,8 +329,8 @@ func TestRollingProperties(t *testing.T) {
 		if o.Outcome == fsm.Expired {
 			t.Fatalf("it was left to expire: %+v", o)
 		}
-		if o.Outcome == fsm.Done && len(w.s.Left(o)) > 0 {
-			t.Fatalf("done without %v", w.s.Left(o))
+		if o.Outcome == fsm.Done && len(w.s.RemainingMembers(o)) > 0 {
+			t.Fatalf("done without %v", w.s.RemainingMembers(o))
 		}
 		for id, h := range w.s.Homes {
 			done := slices.Contains(o.Roll.Done, id)

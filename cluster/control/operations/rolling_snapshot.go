@@ -12,13 +12,13 @@ import (
 
 // firstSnapshot chooses the standby that takes the operator's requested chain snapshot before any node stops.
 func (p *rollPlan) firstSnapshot() decision {
-	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
+	for _, id := range p.weakestFirst(p.state.RemainingMembers(p.op)) {
 		// nodeos blocks while it writes a snapshot, so it must not be needed for production.
 		if _, moving := p.state.HandoffOf(id); id != p.holder && p.unhealthyReason(id) == "" && !moving {
 			return p.advanceTo(fsm.StepSnapshot, snapshotTimeout, "", id)
 		}
 	}
-	if slices.Equal(p.state.Left(p.op), []string{p.holder}) {
+	if slices.Equal(p.state.RemainingMembers(p.op), []string{p.holder}) {
 		return p.handOverForSnapshot(p.planDeadline())
 	}
 	return p.waitUntil(p.planDeadline(), "no fit standby to make the chain snapshot")
@@ -52,7 +52,7 @@ func (p *rollPlan) handOverForSnapshot(deadline int64) decision {
 // takesSnapshot reports whether a member reported during staging that it needs a chain snapshot to switch versions.
 func (p *rollPlan) takesSnapshot(id string) bool {
 	return slices.ContainsFunc(p.op.Steps, func(s fsm.Step) bool {
-		part, _ := s.Part(id)
+		part, _ := s.AssignmentOf(id)
 		return s.Name == fsm.StepStage && part.Has(fsm.CauseNeedsSnapshot)
 	})
 }
@@ -68,6 +68,6 @@ func (p *rollPlan) stepLimit(id string) time.Duration {
 // catchesUpWithFork reports whether a restart brings a member to the version of a hard fork that it has missed. Nothing
 // was staged for a restart, so it is unknown whether the member needs a snapshot.
 func (p *rollPlan) catchesUpWithFork(id string) bool {
-	fork, ok := hardfork.Passed(p.state.Remembered())
+	fork, ok := hardfork.Passed(p.state.KnownOperations())
 	return ok && p.op.Kind == fsm.KindRestart && hardfork.LeftBehind(p.state, fork, id)
 }

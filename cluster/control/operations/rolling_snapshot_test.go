@@ -11,8 +11,8 @@ import (
 func TestPlanOfSnapshots(t *testing.T) {
 	staging := func(text string) *operationFixture {
 		w := rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c")
-		for i := range w.now().Parts {
-			w.now().Parts[i].Text = text
+		for i := range w.now().Assignments {
+			w.now().Assignments[i].Text = text
 		}
 		return w.ended("b", "").ended("c", "")
 	}
@@ -45,7 +45,7 @@ func TestPlanOfSnapshots(t *testing.T) {
 
 // TestUpgradeIsDoneOnlyIfSeen: neither a node that is down nor one that stays before a hard fork counts as upgraded.
 func TestUpgradeIsDoneOnlyIfSeen(t *testing.T) {
-	w := rollingAt(fsm.KindUpgrade, fsm.StepValidate).homes("abc", func(h *fsm.Home) { h.Runs.Tag = "v2" }).down("c")
+	w := rollingAt(fsm.KindUpgrade, fsm.StepValidate).homes("abc", func(h *fsm.Home) { h.Reported.Tag = "v2" }).down("c")
 	if got := w.decide(); !strings.HasPrefix(got, "turn stage") {
 		t.Errorf("with a node that is down: %s", got)
 	}
@@ -65,7 +65,7 @@ func TestSnapshotDelay(t *testing.T) {
 		id, want string
 	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "waits for the chain snapshot of b"}, {only, "a", ""}} {
 		if got := snapshotDelayReason(c.w.s, c.w.op, c.id); got != c.want {
-			t.Errorf("%s of %d: %q, want %q", c.id, len(c.w.now().Parts), got, c.want)
+			t.Errorf("%s of %d: %q, want %q", c.id, len(c.w.now().Assignments), got, c.want)
 		}
 	}
 }

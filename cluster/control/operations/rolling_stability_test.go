@@ -13,7 +13,7 @@ import (
 func (w *operationFixture) proving(left time.Duration, ids ...string) *operationFixture {
 	for _, id := range ids {
 		w.report(id, func(p *health.Peer) {
-			p.Report.Stability = health.Stability{Unproven: left > 0, ReadyAt: w.at.Add(left).UnixMilli()}
+			p.Report.Stability = health.Stability{NotYetStable: left > 0, ReadyAt: w.at.Add(left).UnixMilli()}
 		})
 	}
 	return w
@@ -52,13 +52,15 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	alone := func(w *operationFixture) { // the last of three rollouts, one for each member's file
 		w.op.Roll.Members, w.op.Roll.Done, w.op.Steps = []string{"a"}, nil, w.op.Steps[:1]
 	}
-	hadIt := func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }
+	hadIt := func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{Reported: fsm.NodeReport{Tag: "v2"}} }
 	excluded := func(w *operationFixture) {
 		m := w.s.Members["c"]
 		m.NoFailover = true
 		w.s.Members["c"] = m
 	}
-	refused := func(w *operationFixture) { w.s.Homes["b"] = fsm.Home{Refused: "x", Runs: fsm.Runs{Config: "x"}} }
+	refused := func(w *operationFixture) {
+		w.s.Homes["b"] = fsm.Home{RefusedConfig: "x", Reported: fsm.NodeReport{Config: "x"}}
+	}
 	const (
 		waits    = "wait: waits 4 min for b to run without a crash (upgrade.min_ready), since a is the last good node"
 		goesOn   = "turn hand over"
@@ -78,7 +80,7 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 		"not once a node is proven":      {upgrade().proving(-time.Second, "b"), goesOn},
 		"not on a halted chain":          {upgrade().with(halted), goesOn},
 		"not for a node that crashes":    {upgrade().crashed("a", time.Minute), goesOn},
-		"not for a node that has it":     {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }), goesOn},
+		"not for a node that has it":     {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Reported: fsm.NodeReport{Tag: "v2"}} }), goesOn},
 		"beyond the step's deadline":     {upgrade().later(3*time.Minute).with(followChain).proving(4*time.Minute, "b", "c"), waits},
 		"but not for ever":               {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: waits 4 min"},
 		"a hiccup after the wait":        {upgrade().later(4*time.Minute).with(followChain).proving(-time.Second, "b").sick("c"), "wait: c was done"},
@@ -94,7 +96,7 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 		if got := c.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		if got := ProofWait(c.s, c.op, c.peers, c.at); (got != "") != (c.want == waits) {
+		if got := ExplainStabilityWait(c.s, c.op, c.peers, c.at); (got != "") != (c.want == waits) {
 			t.Errorf("%s: got the progress %q, want one only for the wait", name, got)
 		}
 	}
@@ -111,7 +113,7 @@ func (w *operationFixture) justFailed(kind, id string) *operationFixture {
 func TestAnUpgradeWaitsForTheRevertOfARefusedConfiguration(t *testing.T) {
 	staged := func(id, config string) *operationFixture {
 		w := rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c").ended("a", "").ended("b", "").ended("c", "")
-		w.s.Homes[id] = fsm.Home{Config: "good", Refused: "bad", Runs: fsm.Runs{Tag: "v1", Config: config}}
+		w.s.Homes[id] = fsm.Home{Config: "good", RefusedConfig: "bad", Reported: fsm.NodeReport{Tag: "v1", Config: config}}
 		return w
 	}
 	afterTheGap := func() *operationFixture { return staged("b", "bad").later(revertStartTimeout).with(followChain) }
@@ -149,7 +151,7 @@ func TestAnUnfitMemberIsNotRolledBackToAnUnknownOrCrashedVersion(t *testing.T) {
 		"unknown": func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{} },
 		"crashed": func(w *operationFixture) {
 			w.atVersion(fsm.EntryVersion)
-			w.s.Homes["c"] = fsm.Home{Tag: "v2", Runs: fsm.Runs{Tag: "v2"}}
+			w.s.Homes["c"] = fsm.Home{Tag: "v2", Reported: fsm.NodeReport{Tag: "v2"}}
 			earlier := &fsm.Roll{
 				Members: []string{"c"}, Done: []string{"c"}, Upgrade: &fsm.Upgrade{Tag: "v1"},
 				Before: map[string]fsm.Home{"c": w.s.Homes["c"]}, Crashed: map[string]string{"c": "signal 11"},

@@ -29,7 +29,7 @@ func rollingAt(kind, step string, members ...string) *operationFixture {
 	s, peers := world()
 	s.Homes = map[string]fsm.Home{}
 	for id := range s.Members {
-		s.Homes[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1"}}
+		s.Homes[id] = fsm.Home{Reported: fsm.NodeReport{Tag: "v1"}}
 	}
 	r := &fsm.Roll{Members: []string{"a", "b", "c"}, Limit: 60_000}
 	switch kind {
@@ -47,7 +47,7 @@ func rollingAt(kind, step string, members ...string) *operationFixture {
 	}
 	now := w.now()
 	for _, id := range members {
-		now.Parts = append(now.Parts, fsm.Part{Member: id, Incarnation: s.Members[id].Incarnation})
+		now.Assignments = append(now.Assignments, fsm.Assignment{Member: id, Incarnation: s.Members[id].Incarnation})
 	}
 	return w
 }
@@ -56,8 +56,8 @@ func (w *operationFixture) now() *fsm.Step { return &w.op.Steps[len(w.op.Steps)-
 
 // ended sets the end of a member's part to a second ago.
 func (w *operationFixture) ended(id, fault string) *operationFixture {
-	for i := range w.now().Parts {
-		if p := &w.now().Parts[i]; p.Member == id {
+	for i := range w.now().Assignments {
+		if p := &w.now().Assignments[i]; p.Member == id {
 			p.Ended, p.Fault = w.at.Add(-time.Second).UnixMilli(), fault
 		}
 	}
@@ -220,7 +220,7 @@ func TestPlanRolling(t *testing.T) {
 	undoing := func() *operationFixture {
 		w := failed()
 		w.op.Roll.Fault = "b: exit code 1"
-		w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepUndo, Since: w.at.Add(-time.Second).UnixMilli(), Parts: []fsm.Part{{Member: "b", Incarnation: incB}}})
+		w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepUndo, Since: w.at.Add(-time.Second).UnixMilli(), Assignments: []fsm.Assignment{{Member: "b", Incarnation: incB}}})
 		return w
 	}
 	undone := func() *operationFixture {
@@ -267,7 +267,7 @@ func TestPlanRolling(t *testing.T) {
 		// a step in progress
 		"it goes on":                     {second(restart, fsm.StepRestart), "wait: restart: b"},
 		"its time is over":               {second(restart, fsm.StepRestart).later(51 * time.Second), "failed: b did not bring its node back within 1m0s"},
-		"how far it was":                 {second(restart, fsm.StepRestart).with(func(w *operationFixture) { w.now().Parts[0].Text = "catching up" }).later(51 * time.Second), "failed: b did not bring its node back within 1m0s: catching up"},
+		"how far it was":                 {second(restart, fsm.StepRestart).with(func(w *operationFixture) { w.now().Assignments[0].Text = "catching up" }).later(51 * time.Second), "failed: b did not bring its node back within 1m0s: catching up"},
 		"it failed":                      {second(restart, fsm.StepRestart).ended("b", "exit code 1"), "failed: b: exit code 1"},
 		"it got production":              {second(restart, fsm.StepRestart).holder("b"), "handoff to a"},
 		"it got it, and nobody is fit":   {second(restart, fsm.StepRestart).holder("b").sick("a").sick("c"), "wait: b holds the lease, and no standby can take over"},
@@ -277,7 +277,7 @@ func TestPlanRolling(t *testing.T) {
 		"a rollback that got production": {undoing().holder("b"), "handoff to a"},
 
 		// the next member
-		"the next one":                   {second(restart, fsm.StepRestart).done("c").with(func(w *operationFixture) { w.now().Parts[0].Member = "c" }).ended("c", ""), "turn restart of b for 1m0s"},
+		"the next one":                   {second(restart, fsm.StepRestart).done("c").with(func(w *operationFixture) { w.now().Assignments[0].Member = "c" }).ended("c", ""), "turn restart of b for 1m0s"},
 		"one that is through is not fit": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").sick("c"), "wait: c was done, but is no longer fit: is sick"},
 		"unless nobody has confirmed it": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(unconfirmed("c")), "turn restart of b for 1m0s"},
 		"and does not become fit": {rollingAt(restart, fsm.StepRestart, "c").
@@ -295,7 +295,7 @@ func TestPlanRolling(t *testing.T) {
 			ended("c", "").done("c").holder("c").sick("c").later(planTimeout), "failed: the holder c is sick"},
 		"who is through and was removed":    {second(restart, fsm.StepRestart).done("c", "b").ended("b", "").with(func(w *operationFixture) { delete(w.s.Members, "c"); delete(w.peers, "c") }), "turn hand over for 5m0s"},
 		"who was to come and was removed":   {second(restart, fsm.StepRestart).done("b").ended("b", "").with(func(w *operationFixture) { delete(w.s.Members, "c"); delete(w.peers, "c") }), "turn hand over for 5m0s"},
-		"another operation stops nodes":     {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").beside(restart, fsm.StepRestart).with(func(w *operationFixture) { w.s.Operations[0].Steps[0].Parts = []fsm.Part{{Member: "a"}} }), "wait: the holder a: its node is being restarted: restart 40"},
+		"another operation stops nodes":     {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").beside(restart, fsm.StepRestart).with(func(w *operationFixture) { w.s.Operations[0].Steps[0].Assignments = []fsm.Assignment{{Member: "a"}} }), "wait: the holder a: its node is being restarted: restart 40"},
 		"production came to one to be done": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").holder("b"), "turn restart of a for 1m0s"},
 		"canceled":                          {second(restart, fsm.StepRestart).done("c", "b").ended("b", "").with(func(w *operationFixture) { w.op.Roll.Cancel = true }), "canceled: by an operator, 2 of 3 were done: c, b; not done: a"},
 		"canceled, and it failed":           {failed(func(w *operationFixture) { w.op.Roll.Cancel = true }), "turn roll back of b for 1m0s, fault: b: exit code 1"},
@@ -370,7 +370,7 @@ func TestPlanRolling(t *testing.T) {
 		"a member whose node cannot be started runs none": {validated(upgrade).with(func(w *operationFixture) { w.s.Homes["c"] = fsm.Home{} }).down("c"), "turn stage of a b c for 1h0m0s"},
 		"one does not": {validated(upgrade).with(func(w *operationFixture) {
 			w.op.Roll.Upgrade.Tag = "v1"
-			w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Tag: "v0"}}
+			w.s.Homes["b"] = fsm.Home{Reported: fsm.NodeReport{Tag: "v0"}}
 		}), "turn stage of a b c for 1h0m0s"},
 		"the stage goes on": {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space"), "wait: stage: b, c"},
 		"the stage failed":  {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "no space").ended("b", "").ended("c", "no asset"), "failed: a: no space; c: no asset"},

@@ -21,7 +21,7 @@ func beforeTrial(kind string) *operationFixture {
 	step := map[bool]string{true: fsm.StepSwitch, false: fsm.StepRestart}[kind == fsm.KindUpgrade]
 	w := rollingAt(kind, step, "b", "c").ended("b", "").ended("c", "").done("b", "c")
 	for i, id := range w.op.Roll.Done {
-		w.now().Parts[i].Cause = fsm.CauseNewProgram
+		w.now().Assignments[i].Cause = fsm.CauseNewProgram
 		w.proving(4*time.Minute, id).stability(id, func(s *health.Stability) { s.Untried = true })
 	}
 	return w.stability("a", func(s *health.Stability) { s.Replaced = true })
@@ -63,12 +63,12 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 	lost := func() *operationFixture { return onTrial(upgrade).failedOverTo("a").after(leaseLossReportTimeout) }
 	signed := func(s *health.Stability) { s.Untried = false }
 	runsOld := func(s *health.Stability) { s.Program = 1 }
-	ranLong := func(s *health.Stability) { s.Unproven = false }
+	ranLong := func(s *health.Stability) { s.NotYetStable = false }
 	killed := func(w *operationFixture) {
 		w.stability("b", func(s *health.Stability) { s.EndedAt = w.at.UnixMilli() })
 	}
 	noted := func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"b": "sigabrt"} }
-	blamed := func(w *operationFixture) { w.op.Roll.Verdict = &fsm.Verdict{Member: "b", Reason: "it hangs"} }
+	blamed := func(w *operationFixture) { w.op.Roll.Verdict = &fsm.TrialFailure{Member: "b", Reason: "it hangs"} }
 	votedOut := func(w *operationFixture) { w.s.Round.Schedule = []string{"other"} }
 	alone := func(w *operationFixture) { w.op.Roll.Members, w.op.Roll.Done = []string{"a"}, nil }
 	const (
@@ -165,15 +165,15 @@ func TestAFailoverInATrialGoesToTheUnchangedNode(t *testing.T) {
 
 func TestAFailedTrialIsNotRepeatedAutomatically(t *testing.T) {
 	for name, c := range map[string]struct {
-		verdict *fsm.Verdict
+		verdict *fsm.TrialFailure
 		want    bool
 	}{
-		"after a verdict":       {&fsm.Verdict{Member: "b"}, false},
+		"after a verdict":       {&fsm.TrialFailure{Member: "b"}, false},
 		"after another failure": {nil, true},
 	} {
 		w := beforeTrial(fsm.KindRollout).handingOver()
 		w.op.Outcome, w.op.Roll.Verdict = fsm.Failed, c.verdict
-		w.s.Operations, w.s.Homes["a"] = []fsm.Operation{w.op}, fsm.Home{Runs: fsm.Runs{Offers: "x", Auto: true}}
+		w.s.Operations, w.s.Homes["a"] = []fsm.Operation{w.op}, fsm.Home{Reported: fsm.NodeReport{OfferedConfig: "x", Auto: true}}
 		if got := planRollout(w.s, w.peers, w.at); len(got) > 0 != c.want {
 			t.Errorf("%s: got the rollout %v, want one: %t", name, got, c.want)
 		}
@@ -200,7 +200,7 @@ func TestWhatCountsAsASignedWindow(t *testing.T) {
 
 func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 	const note, end, stays = "operation.crash", "home.end_trial", "nothing"
-	crash := health.Stability{Unproven: true, Untried: true, CrashedAt: testNow.UnixMilli()}
+	crash := health.Stability{NotYetStable: true, Untried: true, CrashedAt: testNow.UnixMilli()}
 	early, untried := crash, health.Stability{Untried: true}
 	early.Early = true
 	afterApt := early
@@ -225,8 +225,8 @@ func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 		w := beforeTrial(fsm.KindRollout).after(c.age).stability("b", func(s *health.Stability) { *s = c.own })
 		w.op.Outcome = fsm.Done
 		w.s.Operations, w.s.Homes["b"] = []fsm.Operation{w.op}, fsm.Home{
-			Runs:  fsm.Runs{Config: c.config},
-			Trial: fsm.Trial{Operation: w.op.ID, Since: w.now().Since, Config: "x", Failed: c.failed},
+			Reported: fsm.NodeReport{Config: c.config},
+			Trial:    fsm.Trial{Operation: w.op.ID, Since: w.now().Since, Config: "x", Failed: c.failed},
 		}
 		got, view := stays, newPlanView(planInput{state: w.s, peers: w.peers, at: w.at})
 		if command := view.trialUpdate("b"); command != nil {

@@ -76,7 +76,7 @@ func (p *rollPlan) finishRollback(reason string) decision {
 	gone := slices.Concat(p.failing(), p.alsoToUndo())
 	slices.Sort(gone)
 	d := p.finish(fsm.Failed, reason)
-	d.finish.RevertRest = len(gone) > 0 && p.state.Understood(fsm.FinishOperation{RevertRest: true}) == nil
+	d.finish.RevertRest = len(gone) > 0 && p.state.CheckAllCanDecode(fsm.FinishOperation{RevertRest: true}) == nil
 	var later, never []string
 	for _, id := range slices.Compact(gone) {
 		if p.op.RevertedBy(*d.finish, id) && p.rollbackBlocker(id) == "" {
@@ -108,13 +108,13 @@ func (p *rollPlan) rollbackBlocker(id string) string {
 // previousVersionUnknown reports whether a node's pre-upgrade version is unknown because it could not start.
 func (p *rollPlan) previousVersionUnknown(id string) bool {
 	before := p.roll.Before[id]
-	return p.op.Kind == fsm.KindUpgrade && before.Tag == "" && before.Runs.Tag == ""
+	return p.op.Kind == fsm.KindUpgrade && before.Tag == "" && before.Reported.Tag == ""
 }
 
 // failing returns the members that failed during or after their step and are not rolled back yet.
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
-		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // nothing to roll back
+		hadVersion := p.roll.Upgrade != nil && p.roll.Before[id].Reported.Tag == p.roll.Upgrade.Tag // nothing to roll back
 		blamed := p.roll.Verdict != nil && p.roll.Verdict.Member == id
 		return (p.crashOf(id) == "" && !blamed) || hadVersion
 	})
@@ -122,7 +122,7 @@ func (p *rollPlan) failing() []string {
 		if !opstep.Of(step.Name).Applies() {
 			continue
 		}
-		for _, part := range step.Parts {
+		for _, part := range step.Assignments {
 			_, member := p.state.Members[part.Member]
 			incomplete := part.Ended == 0 || part.Fault != ""
 			settled := slices.Contains(p.roll.Undone, part.Member) || slices.Contains(p.roll.Done, part.Member)

@@ -13,7 +13,7 @@ func undoingAll(w *operationFixture) { w.op.Roll.Upgrade.UndoAll = true }
 func TestAnAbsentMemberDoesNotKeepTheOthersFromBeingRolledBack(t *testing.T) {
 	for name, fail := range map[string]func(*operationFixture){
 		"its own crash":     func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"b": "signal 9"} },
-		"another's failure": func(w *operationFixture) { w.op.Roll.Verdict = &fsm.Verdict{Member: "a", Reason: "a: no luck"} },
+		"another's failure": func(w *operationFixture) { w.op.Roll.Verdict = &fsm.TrialFailure{Member: "a", Reason: "a: no luck"} },
 	} {
 		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").ended("b", "").done("c", "b").with(undoingAll).with(fail)
 		if got := w.gone("b", 50*time.Second).decide(); !strings.HasPrefix(got, "turn roll back of c") {
@@ -25,13 +25,13 @@ func TestAnAbsentMemberDoesNotKeepTheOthersFromBeingRolledBack(t *testing.T) {
 func TestAnAbsentMemberIsRolledBackIfTheOutcomeSaysSo(t *testing.T) {
 	crash := func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"b": "sigabrt"} }
 	blame := func(w *operationFixture) {
-		w.op.Roll.Verdict = &fsm.Verdict{Member: "b", Reason: "b: it lost the lease"}
+		w.op.Roll.Verdict = &fsm.TrialFailure{Member: "b", Reason: "b: it lost the lease"}
 	}
 	blameAnother := func(w *operationFixture) {
 		undoingAll(w)
 		w.op.Roll.Done = []string{"b"}
 		w.op.Roll.Undone = []string{"c"}
-		w.op.Roll.Verdict = &fsm.Verdict{Member: "c", Reason: "c: it lost the lease"}
+		w.op.Roll.Verdict = &fsm.TrialFailure{Member: "c", Reason: "c: it lost the lease"}
 	}
 	unfinalized := func(w *operationFixture) {
 		blame(w)
@@ -57,7 +57,7 @@ func TestAnAbsentMemberIsRolledBackIfTheOutcomeSaysSo(t *testing.T) {
 			w := beforeTrial(fsm.KindUpgrade).handingOver().handedOverTo("b").failedOverTo("a").after(leaseLossReportTimeout)
 			for _, id := range w.op.Roll.Done {
 				h := w.s.Homes[id]
-				h.Tag, h.Runs.Tag = "v2", "v2"
+				h.Tag, h.Reported.Tag = "v2", "v2"
 				w.s.Homes[id] = h
 			}
 			w.with(c.cause).gone("b", time.Minute)

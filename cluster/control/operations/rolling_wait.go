@@ -40,7 +40,7 @@ func newcomers(s *fsm.State, o fsm.Operation) []string {
 // departed returns the members that were removed after an upgrade had begun to install its version on them.
 func departed(s *fsm.State, o fsm.Operation) (ids []string) {
 	for _, step := range o.Steps {
-		for _, part := range step.Parts {
+		for _, part := range step.Assignments {
 			if _, member := s.Members[part.Member]; !member && !slices.Contains(ids, part.Member) {
 				ids = append(ids, part.Member)
 			}
@@ -94,13 +94,13 @@ func (p *rollPlan) skipReason(id string) string {
 
 // reachable returns the members that a rolling operation has yet to handle, without those that it skips.
 func (p *rollPlan) reachable() []string {
-	return slices.DeleteFunc(p.state.Left(p.op), func(id string) bool { return p.skipReason(id) != "" })
+	return slices.DeleteFunc(p.state.RemainingMembers(p.op), func(id string) bool { return p.skipReason(id) != "" })
 }
 
 // finishWithoutSkipped ends an upgrade once only skipped members are left.
 func (p *rollPlan) finishWithoutSkipped() decision {
 	var reasons []string
-	for _, id := range p.state.Left(p.op) {
+	for _, id := range p.state.RemainingMembers(p.op) {
 		reasons = append(reasons, id+" "+p.skipReason(id))
 	}
 	done := cmp.Or(strings.Join(p.roll.Done, ", "), "none")

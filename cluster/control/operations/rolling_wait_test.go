@@ -52,10 +52,10 @@ func (w *operationFixture) playFork(t *testing.T) {
 	for head := w.peers["a"].Report.Head.Num; head < forkBlock+600 && w.op.Outcome == fsm.Running; head += 2 {
 		w.later(time.Second).head(head)
 		awaited := map[string]uint32{fsm.StepTrigger: forkBlock - armBlocks, fsm.StepFork: forkBlock}[w.op.Current().Name]
-		for _, part := range w.op.Current().Parts {
+		for _, part := range w.op.Current().Assignments {
 			if part.Ended == 0 && w.peers[part.Member].Alive && head >= awaited {
 				w.apply(t, fsm.ReportOperation{
-					ID: rolledID, Number: w.op.Number(), Member: part.Member, Incarnation: part.Incarnation, Ended: true,
+					ID: rolledID, Number: w.op.StepNumber(), Member: part.Member, Incarnation: part.Incarnation, Ended: true,
 				})
 			}
 		}
@@ -130,12 +130,12 @@ func TestAnUpgradeThatHasWaited(t *testing.T) {
 	}
 	allOrNone := func(w *operationFixture) { w.op.Roll.Upgrade.UndoAll = true }
 	removed := func(w *operationFixture) {
-		w.op.Steps[0] = fsm.Step{Name: fsm.StepStage, Parts: []fsm.Part{{Member: "gone"}}}
+		w.op.Steps[0] = fsm.Step{Name: fsm.StepStage, Assignments: []fsm.Assignment{{Member: "gone"}}}
 	}
 	emptied := func(w *operationFixture) { w.op.Roll.Members = nil }
 	staging := func() *operationFixture { // only the holder's snapshot is missing
 		w := forkAt(fsm.StepStage, 9000, "a", "b", "c").ended("b", "").ended("c", "")
-		w.now().Parts[0].Cause = fsm.CauseHoldsLease
+		w.now().Assignments[0].Cause = fsm.CauseHoldsLease
 		w.op.Deadline += stageTimeout.Milliseconds()
 		return w
 	}
@@ -207,7 +207,7 @@ func TestAnUpgradeThatCannotSucceedIsRefused(t *testing.T) {
 		}
 		c.upgrade.Tag = "v2"
 		m := newMachine(t, newGroup(s, peers), "a", incA)
-		if _, got := m.Upgrade(t.Context(), c.upgrade, nil, Terms{Queue: 48 * time.Hour}); !errors.Is(got, c.want) {
+		if _, got := m.Upgrade(t.Context(), c.upgrade, nil, RequestOptions{Queue: 48 * time.Hour}); !errors.Is(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

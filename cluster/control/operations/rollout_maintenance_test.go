@@ -21,7 +21,7 @@ func TestARolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 			s, peers := world()
 			s.Homes = map[string]fsm.Home{}
 			for _, id := range []string{"a", "b", "c"} {
-				s.Homes[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1", Config: "old", Offers: "new", Auto: true}}
+				s.Homes[id] = fsm.Home{Reported: fsm.NodeReport{Tag: "v1", Config: "old", OfferedConfig: "new", Auto: true}}
 			}
 			b := s.Members["b"]
 			b.Maintenance = true
@@ -36,7 +36,7 @@ func TestARolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 			}
 
 			for _, id := range got {
-				s.Homes[id] = fsm.Home{Config: "new", Runs: fsm.Runs{Tag: "v1", Config: "new", Auto: true}}
+				s.Homes[id] = fsm.Home{Config: "new", Reported: fsm.NodeReport{Tag: "v1", Config: "new", Auto: true}}
 			}
 			status := StatusOfRollout(s, peers, testNow)
 			blocked := status.State == RolloutBlocked && strings.Contains(status.Reason, "b is in maintenance")
@@ -50,7 +50,7 @@ func TestARolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 func TestAWrongVersionIsCorrectedOnlyAfterTheMaintenance(t *testing.T) {
 	for maintenance, want := range map[bool]int{true: 0, false: 1} {
 		s, peers := world()
-		s.Homes = map[string]fsm.Home{"b": {Tag: "v2", Runs: fsm.Runs{Tag: "v1"}}}
+		s.Homes = map[string]fsm.Home{"b": {Tag: "v2", Reported: fsm.NodeReport{Tag: "v1"}}}
 		b := s.Members["b"]
 		b.Maintenance = maintenance
 		s.Members["b"] = b
@@ -73,7 +73,7 @@ func TestAWrongVersionIsCorrectedOnlyAfterTheMaintenance(t *testing.T) {
 
 func TestARequestedRolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 	s, peers := world()
-	offers := fsm.Home{Runs: fsm.Runs{Tag: "v1", Config: "old", Offers: "new"}}
+	offers := fsm.Home{Reported: fsm.NodeReport{Tag: "v1", Config: "old", OfferedConfig: "new"}}
 	s.Homes = map[string]fsm.Home{"b": offers}
 	b := s.Members["b"]
 	b.Maintenance = true
@@ -83,13 +83,13 @@ func TestARequestedRolloutSkipsANodeThatIsDownForMaintenance(t *testing.T) {
 	peers["b"] = peer
 	m := newMachine(t, newGroup(s, peers), "a", incA)
 
-	_, err := m.Rollout(t.Context(), Terms{})
+	_, err := m.Rollout(t.Context(), RequestOptions{})
 	if want := "b is in maintenance"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Fatalf("got %v, want a refusal with %q", err, want)
 	}
 
 	m.group.Set(func(s *fsm.State) { s.Homes = map[string]fsm.Home{"b": offers, "c": offers} })
-	id, err := m.Rollout(t.Context(), Terms{})
+	id, err := m.Rollout(t.Context(), RequestOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,18 +86,18 @@ var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, Rollo
 // memberRollout returns the status of a member that planRollout has skipped.
 func (p *planView) memberRollout(id string) RolloutStatus {
 	s := p.state
-	runs := p.state.Homes[id].Runs
+	runs := p.state.Homes[id].Reported
 	blocked := func(format string, args ...any) RolloutStatus {
 		return RolloutStatus{State: RolloutBlocked, Reason: fmt.Sprintf(format, args...)}
 	}
-	current := runs.Overlaid == s.Cluster.Overlaid
-	last, tried := lastRollout(s, id, runs.Offers)
+	current := runs.OverlayRevision == s.Cluster.OverlayRevision
+	last, tried := lastRollout(s, id, runs.OfferedConfig)
 	unsuccessful := tried && last.Outcome != fsm.Done
 	switch {
 	case !s.Members[id].HasNode():
 		return RolloutStatus{State: RolloutApplied}
-	case current && runs.Offers == "":
-		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it applied the overlay without a rollout
+	case current && runs.OfferedConfig == "":
+		untried := runs.OverlayRevision != 0 && runs.Config != s.Homes[id].Config // it applied the overlay without a rollout
 		switch {
 		case untried && p.peers[id].Report.Node == "running":
 		case untried && p.alive(id) && p.peers[id].Report.Node == "starting" && p.leaseLongVacant():
@@ -117,7 +117,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
 	case unsuccessful && outcomeApplies(s, last, id) &&
-		(failedConfigMember(s) != "" || postponed(s, id, runs.Offers, p.at)):
+		(failedConfigMember(s) != "" || postponed(s, id, runs.OfferedConfig, p.at)):
 		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
 	case failedConfigMember(s) != "":
 		return blocked("the new configuration of %s has failed before", failedConfigMember(s))
@@ -128,7 +128,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case p.at.Before(RolloutAfter(s, id)):
 		return blocked("the configuration of %s changes too often: its next rollout is delayed until %s", id,
 			RolloutAfter(s, id).UTC().Format("15:04:05 UTC"))
-	case postponed(s, id, runs.Offers, p.at):
+	case postponed(s, id, runs.OfferedConfig, p.at):
 		return blocked("rollout %d already tried this configuration, so it is not retried automatically now", last.ID)
 	}
 	return RolloutStatus{State: RolloutDue, Reason: "another operation must finish first"}
@@ -141,14 +141,14 @@ func (p *planView) readingOverlay() []string {
 		return nil
 	}
 	return slices.DeleteFunc(p.state.MemberIDs(), func(id string) bool {
-		return !p.state.Members[id].HasNode() || !p.alive(id) || p.state.Homes[id].Runs.Overlaid == p.state.Cluster.Overlaid
+		return !p.state.Members[id].HasNode() || !p.alive(id) || p.state.Homes[id].Reported.OverlayRevision == p.state.Cluster.OverlayRevision
 	})
 }
 
 // overlayEvent returns the history line for the last overlay change, if it has one of these kinds.
 func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 	for _, e := range slices.Backward(s.History) {
-		if e.Index == s.Cluster.Overlaid && slices.Contains(kinds, e.Kind) {
+		if e.Index == s.Cluster.OverlayRevision && slices.Contains(kinds, e.Kind) {
 			return e, true
 		}
 	}
@@ -158,11 +158,11 @@ func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 // discardedBy returns the rollout whose failure discarded the overlay; 0 if an operator changed the overlay last.
 func discardedBy(s *fsm.State) uint64 {
 	_, inHistory := overlayEvent(s, "cluster.overlay") // the only record before entry version 9
-	for _, o := range slices.Backward(s.Remembered()) {
-		if o.Kind != fsm.KindRollout || o.Outcome == fsm.Running || o.ID >= s.Cluster.Overlaid {
+	for _, o := range slices.Backward(s.KnownOperations()) {
+		if o.Kind != fsm.KindRollout || o.Outcome == fsm.Running || o.ID >= s.Cluster.OverlayRevision {
 			continue
 		}
-		if o.Roll.Overlaid != 0 && (inHistory || o.Roll.Discarded == s.Cluster.Overlaid) {
+		if o.Roll.OverlayRevision != 0 && (inHistory || o.Roll.Discarded == s.Cluster.OverlayRevision) {
 			return o.ID
 		}
 	}

@@ -12,10 +12,12 @@ import (
 // overlaid returns a cluster whose overlay was set a minute ago by entry 40, and whose members all offer it.
 func overlaid() *operationFixture {
 	w := rollingAt(fsm.KindRollout, fsm.StepRestart, "c")
-	w.s.Cluster.Overlaid = 40
+	w.s.Cluster.OverlayRevision = 40
 	w.s.History = []fsm.Event{{Index: 40, Kind: "cluster.set", At: w.at.Add(-time.Minute).UnixMilli()}}
-	w.op.Roll.Overlaid = 40
-	return w.homes("abc", func(h *fsm.Home) { h.Runs = fsm.Runs{Config: "old", Offers: "x", Auto: true, Overlaid: 40} })
+	w.op.Roll.OverlayRevision = 40
+	return w.homes("abc", func(h *fsm.Home) {
+		h.Reported = fsm.NodeReport{Config: "old", OfferedConfig: "x", Auto: true, OverlayRevision: 40}
+	})
 }
 
 // homes changes what the members with those one-letter ids report.
@@ -36,27 +38,27 @@ func (w *operationFixture) rollout(outcome fsm.Outcome) *operationFixture {
 }
 
 func TestStatusOfRollout(t *testing.T) {
-	has := func(h *fsm.Home) { h.Config, h.Runs = "x", fsm.Runs{Config: "x", Overlaid: 40} }
-	unread := func(h *fsm.Home) { h.Runs = fsm.Runs{Config: "old"} }
+	has := func(h *fsm.Home) { h.Config, h.Reported = "x", fsm.NodeReport{Config: "x", OverlayRevision: 40} }
+	unread := func(h *fsm.Home) { h.Reported = fsm.NodeReport{Config: "old"} }
 	justSet := func(w *operationFixture) { w.s.History[0].At = w.at.UnixMilli() }
 	setAgain := func(kind string) func(*operationFixture) {
 		return func(w *operationFixture) {
-			w.s.Cluster.Overlaid = 60
+			w.s.Cluster.OverlayRevision = 60
 			w.s.History = append(w.s.History, fsm.Event{Index: 60, Kind: kind})
-			w.homes("abc", func(h *fsm.Home) { h.Runs.Overlaid = 60 })
+			w.homes("abc", func(h *fsm.Home) { h.Reported.OverlayRevision = 60 })
 		}
 	}
 	alarm := func(w *operationFixture) {
 		w.s.History = append(w.s.History, fsm.Event{Kind: "alarm.config", Subject: "c", Text: "line 3"})
 	}
-	adopted := func(h *fsm.Home) { h.Config, h.Runs = "old", fsm.Runs{Config: "x", Overlaid: 40} }
+	adopted := func(h *fsm.Home) { h.Config, h.Reported = "old", fsm.NodeReport{Config: "x", OverlayRevision: 40} }
 	starting := func(w *operationFixture) {
 		for id, p := range w.peers {
 			p.Report.Node = "starting"
 			w.peers[id] = p
 		}
 	}
-	refused := func(h *fsm.Home) { h.Refused = "x" }
+	refused := func(h *fsm.Home) { h.RefusedConfig = "x" }
 	for name, c := range map[string]struct {
 		w    *operationFixture
 		want string // state, operation, discarded and the start of the reason
@@ -67,8 +69,8 @@ func TestStatusOfRollout(t *testing.T) {
 		"another goes on":    {overlaid().beside(fsm.KindRestart, fsm.StepRestart), "due 0 0 another operation"},
 		"running":            {overlaid().rollout(fsm.Running), "running 50 0"},
 		"done":               {overlaid().homes("abc", has).rollout(fsm.Done), "applied 0 0"},
-		"none is needed":     {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Offers = "" }), "applied 0 0"},
-		"switched off":       {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Auto = false }), `blocked 0 0 upgrade.rollout is "manual"`},
+		"none is needed":     {overlaid().homes("abc", func(h *fsm.Home) { h.Reported.OfferedConfig = "" }), "applied 0 0"},
+		"switched off":       {overlaid().homes("abc", func(h *fsm.Home) { h.Reported.Auto = false }), `blocked 0 0 upgrade.rollout is "manual"`},
 		"maintenance":        {overlaid().with(func(w *operationFixture) { w.s.Cluster.Maintenance = true }), "blocked 0 0 maintenance is on"},
 		"no standby":         {overlaid().sick("b").sick("c"), "blocked 0 0 no standby could take over"},
 		"the living first":   {overlaid().homes("c", unread).dead("c"), "due 0 0 a rollout is about to start on a, b"},

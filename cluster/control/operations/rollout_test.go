@@ -16,7 +16,7 @@ func TestPlanRollout(t *testing.T) {
 	offering := func(s *fsm.State, ids ...string) {
 		s.Homes = map[string]fsm.Home{}
 		for _, id := range ids {
-			s.Homes[id] = fsm.Home{Runs: fsm.Runs{Config: "old", Offers: "new", Auto: true}}
+			s.Homes[id] = fsm.Home{Reported: fsm.NodeReport{Config: "old", OfferedConfig: "new", Auto: true}}
 		}
 	}
 	home := func(s *fsm.State, id string, change func(*fsm.Home)) {
@@ -34,29 +34,35 @@ func TestPlanRollout(t *testing.T) {
 	failedBy := func(cause fsm.Cause) func(*fsm.State, map[string]health.Peer) {
 		return func(s *fsm.State, p map[string]health.Peer) {
 			before(fsm.Failed, "new", time.Hour)(s, p)
-			s.Operations[0].Steps = []fsm.Step{{Name: fsm.StepRestart, Parts: []fsm.Part{{Member: "b", Cause: cause}}}}
+			s.Operations[0].Steps = []fsm.Step{{Name: fsm.StepRestart, Assignments: []fsm.Assignment{{Member: "b", Cause: cause}}}}
 		}
 	}
 	for name, c := range map[string]struct {
 		change func(*fsm.State, map[string]health.Peer)
 		want   string
 	}{
-		"all that offer":       {nil, "b c"},
-		"not who is gone":      {func(_ *fsm.State, p map[string]health.Peer) { p["b"] = health.Peer{} }, "c"},
-		"not who was removed":  {func(s *fsm.State, _ map[string]health.Peer) { delete(s.Members, "b") }, "c"},
-		"not by hand":          {func(s *fsm.State, _ map[string]health.Peer) { home(s, "b", func(h *fsm.Home) { h.Runs.Auto = false }) }, "c"},
-		"not what was refused": {func(s *fsm.State, _ map[string]health.Peer) { home(s, "b", func(h *fsm.Home) { h.Refused = "new" }) }, ""}, // nor by other members while the failed one is still on disk
+		"all that offer":      {nil, "b c"},
+		"not who is gone":     {func(_ *fsm.State, p map[string]health.Peer) { p["b"] = health.Peer{} }, "c"},
+		"not who was removed": {func(s *fsm.State, _ map[string]health.Peer) { delete(s.Members, "b") }, "c"},
+		"not by hand": {func(s *fsm.State, _ map[string]health.Peer) {
+			home(s, "b", func(h *fsm.Home) { h.Reported.Auto = false })
+		}, "c"},
+		"not what was refused": {func(s *fsm.State, _ map[string]health.Peer) {
+			home(s, "b", func(h *fsm.Home) { h.RefusedConfig = "new" })
+		}, ""}, // nor by other members while the failed one is still on disk
 		"nor while it runs there": {func(s *fsm.State, p map[string]health.Peer) {
-			home(s, "b", func(h *fsm.Home) { h.Refused, h.Runs.Config, h.Runs.Offers = "other", "other", "" })
+			home(s, "b", func(h *fsm.Home) { h.RefusedConfig, h.Reported.Config, h.Reported.OfferedConfig = "other", "other", "" })
 			p["b"] = health.Peer{}
 		}, ""},
-		"another one, though": {func(s *fsm.State, _ map[string]health.Peer) { home(s, "b", func(h *fsm.Home) { h.Refused = "newer" }) }, "b c"},
+		"another one, though": {func(s *fsm.State, _ map[string]health.Peer) {
+			home(s, "b", func(h *fsm.Home) { h.RefusedConfig = "newer" })
+		}, "b c"},
 		"not what it runs": {func(s *fsm.State, _ map[string]health.Peer) {
-			home(s, "b", func(h *fsm.Home) { h.Runs.Config = "new" })
+			home(s, "b", func(h *fsm.Home) { h.Reported.Config = "new" })
 		}, "c"},
 		"not what is not with the present overlay": {func(s *fsm.State, _ map[string]health.Peer) {
-			s.Cluster.Overlaid = 9
-			home(s, "c", func(h *fsm.Home) { h.Runs.Overlaid = 9 })
+			s.Cluster.OverlayRevision = 9
+			home(s, "c", func(h *fsm.Home) { h.Reported.OverlayRevision = 9 })
 		}, "c"},
 		"nobody after damage":          {failedBy(fsm.CauseDamaged), ""},
 		"nobody after a crash":         {failedBy(fsm.CauseCrashed), ""},
@@ -75,8 +81,8 @@ func TestPlanRollout(t *testing.T) {
 		}, "c"},
 		"a cancel ends with its overlay": {func(s *fsm.State, p map[string]health.Peer) {
 			before(fsm.Canceled, "new", time.Second)(s, p)
-			s.Cluster.Overlaid = 9
-			home(s, "b", func(h *fsm.Home) { h.Runs.Overlaid = 9 })
+			s.Cluster.OverlayRevision = 9
+			home(s, "b", func(h *fsm.Home) { h.Reported.OverlayRevision = 9 })
 		}, "b"},
 		"and what is another one": {before(fsm.Canceled, "other", time.Minute), "b c"},
 		"not in maintenance":      {func(s *fsm.State, _ map[string]health.Peer) { s.Cluster.Maintenance = true }, ""},
@@ -114,10 +120,10 @@ func TestADiscardedOverlayRepeatsNoCrashedOrCanceledRollout(t *testing.T) {
 		"an operator changed the overlay": {0, RolloutDue},
 	} {
 		s, peers := world()
-		s.Cluster.Overlaid = overlaid
-		unchanged := fsm.Home{Config: "old", Runs: fsm.Runs{Config: "old", Overlaid: overlaid}}
+		s.Cluster.OverlayRevision = overlaid
+		unchanged := fsm.Home{Config: "old", Reported: fsm.NodeReport{Config: "old", OverlayRevision: overlaid}}
 		s.Homes = map[string]fsm.Home{"a": unchanged, "c": unchanged, "b": {
-			Refused: "bad with overlay", Runs: fsm.Runs{Config: "old", Offers: "bad", Auto: true, Overlaid: overlaid},
+			RefusedConfig: "bad with overlay", Reported: fsm.NodeReport{Config: "old", OfferedConfig: "bad", Auto: true, OverlayRevision: overlaid},
 		}}
 		crashed := func(id uint64, config string) fsm.Operation {
 			return fsm.Operation{ID: id, Kind: fsm.KindRollout, Outcome: fsm.Failed, Roll: &fsm.Roll{
@@ -125,7 +131,7 @@ func TestADiscardedOverlayRepeatsNoCrashedOrCanceledRollout(t *testing.T) {
 			}}
 		}
 		second := crashed(20, "bad with overlay")
-		second.Roll.Overlaid, second.Roll.Discarded = 15, c.discarded
+		second.Roll.OverlayRevision, second.Roll.Discarded = 15, c.discarded
 		canceled := crashed(10, "bad")
 		canceled.Outcome, canceled.Roll.Crashed = fsm.Canceled, nil
 		for _, first := range []fsm.Operation{crashed(10, "bad"), canceled} {
@@ -141,7 +147,7 @@ func TestADiscardedOverlayRepeatsNoCrashedOrCanceledRollout(t *testing.T) {
 func TestRolloutAfter(t *testing.T) {
 	many := func(count int, every time.Duration, change func(*fsm.Operation)) *fsm.State {
 		s, _ := world()
-		s.Homes = map[string]fsm.Home{"b": {Runs: fsm.Runs{Config: "old", Offers: "new", Auto: true}}}
+		s.Homes = map[string]fsm.Home{"b": {Reported: fsm.NodeReport{Config: "old", OfferedConfig: "new", Auto: true}}}
 		for i := range count {
 			o := fsm.Operation{
 				Kind: fsm.KindRollout, Roll: &fsm.Roll{Configs: map[string]string{"b": fmt.Sprint(i)}, Done: []string{"b"}}, Outcome: fsm.Done,
@@ -180,16 +186,16 @@ func TestRolloutAfter(t *testing.T) {
 func TestRunsWrong(t *testing.T) {
 	for _, c := range []struct {
 		want fsm.Home
-		runs fsm.Runs
+		runs fsm.NodeReport
 		is   bool
 	}{
-		{fsm.Home{}, fsm.Runs{Tag: "v1", Config: "c1"}, false},
-		{fsm.Home{Tag: "v1"}, fsm.Runs{Tag: "v1"}, false},
-		{fsm.Home{Tag: "v1"}, fsm.Runs{Tag: "v2"}, true},
-		{fsm.Home{Config: "c1"}, fsm.Runs{Config: "c2"}, false}, // an operator started it with another one
-		{fsm.Home{Config: "c1", Refused: "c2"}, fsm.Runs{Config: "c2"}, true},
-		{fsm.Home{Config: "c1", Refused: "c2"}, fsm.Runs{Config: "c3"}, false},
-		{fsm.Home{Refused: "c2"}, fsm.Runs{Config: "c2"}, false}, // no other configuration is known
+		{fsm.Home{}, fsm.NodeReport{Tag: "v1", Config: "c1"}, false},
+		{fsm.Home{Tag: "v1"}, fsm.NodeReport{Tag: "v1"}, false},
+		{fsm.Home{Tag: "v1"}, fsm.NodeReport{Tag: "v2"}, true},
+		{fsm.Home{Config: "c1"}, fsm.NodeReport{Config: "c2"}, false}, // an operator started it with another one
+		{fsm.Home{Config: "c1", RefusedConfig: "c2"}, fsm.NodeReport{Config: "c2"}, true},
+		{fsm.Home{Config: "c1", RefusedConfig: "c2"}, fsm.NodeReport{Config: "c3"}, false},
+		{fsm.Home{RefusedConfig: "c2"}, fsm.NodeReport{Config: "c2"}, false}, // no other configuration is known
 	} {
 		if got := runsWrong(c.want, c.runs); got != c.is {
 			t.Errorf("%+v, %+v: %v", c.want, c.runs, got)
@@ -201,14 +207,14 @@ func TestRunsWrong(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	restart := func(member string) func(*machine) error {
 		return func(m *machine) error {
-			_, err := m.Restart(t.Context(), member, Terms{})
+			_, err := m.Restart(t.Context(), member, RequestOptions{})
 			return err
 		}
 	}
 	upgrade := func(u fsm.Upgrade, members ...string) func(*machine) error {
-		return func(m *machine) error { _, err := m.Upgrade(t.Context(), u, members, Terms{}); return err }
+		return func(m *machine) error { _, err := m.Upgrade(t.Context(), u, members, RequestOptions{}); return err }
 	}
-	rollout := func(m *machine) error { _, err := m.Rollout(t.Context(), Terms{}); return err }
+	rollout := func(m *machine) error { _, err := m.Rollout(t.Context(), RequestOptions{}); return err }
 	dead := func(id string) func(*fsm.State, map[string]health.Peer) {
 		return func(_ *fsm.State, p map[string]health.Peer) { p[id] = health.Peer{} }
 	}
@@ -259,10 +265,10 @@ func TestRefusals(t *testing.T) {
 			p["b"] = b
 		}, rollout, ErrRollout, "the configuration of b has a problem"},
 		"what was refused, by hand": {func(s *fsm.State, _ map[string]health.Peer) {
-			s.Homes = map[string]fsm.Home{"b": {Refused: "n", Runs: fsm.Runs{Config: "o", Offers: "n"}}}
+			s.Homes = map[string]fsm.Home{"b": {RefusedConfig: "n", Reported: fsm.NodeReport{Config: "o", OfferedConfig: "n"}}}
 		}, rollout, nil, ""},
 		"a rollout to one that is dead": {func(s *fsm.State, p map[string]health.Peer) {
-			s.Homes = map[string]fsm.Home{"b": {Runs: fsm.Runs{Config: "o", Offers: "n"}}}
+			s.Homes = map[string]fsm.Home{"b": {Reported: fsm.NodeReport{Config: "o", OfferedConfig: "n"}}}
 			p["b"] = health.Peer{}
 		}, rollout, ErrRollout, "not alive: b"},
 	} {
@@ -347,9 +353,9 @@ func TestWhoIsWorkedOn(t *testing.T) {
 	}
 	ago := func(id string, d time.Duration) func(*operationFixture) {
 		return func(w *operationFixture) {
-			for i, part := range w.now().Parts {
+			for i, part := range w.now().Assignments {
 				if part.Member == id {
-					w.now().Parts[i].Ended = w.at.Add(-d).UnixMilli()
+					w.now().Assignments[i].Ended = w.at.Add(-d).UnixMilli()
 				}
 			}
 		}

@@ -42,7 +42,7 @@ func (p *planView) awaitedRelay(id string) string {
 func (p *planView) substitutes(id string) (others []health.Peer) {
 	anyWillDo := p.acceptsLoss(id) && p.uniqueService(id) != ""
 	for _, other := range p.state.MemberIDs() {
-		_, stopped := p.state.Working(other)
+		_, stopped := p.state.OperationStopping(other)
 		peer := p.peers[other]
 		inService := p.alive(other) && !stopped && peer.Serves()
 		if other != id && inService && (anyWillDo || serving.Covers(peer, p.peers[id].Report)) {
@@ -115,9 +115,9 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 const reopenTimeout = 10 * time.Second
 
 // relayNotServing returns the last completed step part of any relay that has not resumed serving.
-func (p *planView) relayNotServing() (last fsm.Part, found bool) {
+func (p *planView) relayNotServing() (last fsm.Assignment, found bool) {
 	for _, step := range p.op.Steps {
-		for _, part := range step.Parts {
+		for _, part := range step.Assignments {
 			if p.peers[part.Member].Report.Unserved != "" && part.Ended >= last.Ended {
 				last = part
 				found = true

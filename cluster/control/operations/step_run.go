@@ -14,7 +14,7 @@ type stepRun struct {
 	op        uint64
 	number    int
 	step      string
-	part      fsm.Part
+	part      fsm.Assignment
 	roll      *fsm.Roll // set for a rolling operation
 	task      *fsm.Task // set for a backup operation
 	kind      string
@@ -49,9 +49,9 @@ type progress struct {
 	cause   fsm.Cause
 	ended   bool
 	fault   string
-	summary string      // the fault without its hint and node output; "" if it has neither
-	stored  *fsm.Stored // what the backup contains; set after its last step
-	damaged bool        // the fault is that the backup is damaged
+	summary string              // the fault without its hint and node output; "" if it has neither
+	stored  *fsm.BackupContents // what the backup contains; set after its last step
+	damaged bool                // the fault is that the backup is damaged
 
 	deadline  int64 // an extended deadline for the step; 0: none
 	remaining int64 // bytes in the repository, at the end of a sweep

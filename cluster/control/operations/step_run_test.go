@@ -27,7 +27,7 @@ func TestProgressIsTyped(t *testing.T) {
 	if p := j.progress(); p.cause != "" || p.fault != "start: long" || p.summary != "short" {
 		t.Errorf("failed: %+v", p)
 	}
-	waiting, staged := fsm.Part{Text: holdsReason}, fsm.Part{Text: needsSnapshot}
+	waiting, staged := fsm.Assignment{Text: holdsReason}, fsm.Assignment{Text: needsSnapshot}
 	if !waiting.Has(fsm.CauseHoldsLease) || !staged.Has(fsm.CauseNeedsSnapshot) {
 		t.Error("the texts of stored reports without a cause do not imply theirs")
 	}

@@ -34,7 +34,7 @@ type taskPlan struct {
 // node that holds the lease.
 func planTask(in planInput) decision {
 	p := taskPlan{planView: newPlanView(in), task: *in.op.Task}
-	if p.cancelIsDue() && !p.step.Over() {
+	if p.cancelIsDue() && !p.step.Finished() {
 		return p.finish(fsm.Canceled, p.endReason())
 	}
 	if d, ok := giveWayToFork(in); ok {
@@ -46,7 +46,7 @@ func planTask(in planInput) decision {
 	case fsm.StepValidate:
 		return p.begin()
 	}
-	if !p.step.Over() && !p.late() {
+	if !p.step.Finished() && !p.late() {
 		return p.planRunningStep()
 	}
 	fault := p.fault()
@@ -54,9 +54,9 @@ func planTask(in planInput) decision {
 	switch {
 	case p.task.Cancel && p.step.Name == fsm.StepReplace && fault != "":
 		return p.finish(fsm.Canceled, fault)
-	case p.task.Cancel && p.step.Name == fsm.StepCopy && p.step.Over():
+	case p.task.Cancel && p.step.Name == fsm.StepCopy && p.step.Finished():
 		reason := "while its node was stopped"
-		if fault != "" && p.step.Parts[0].Fault != errCanceled.Error() { // the node may not be back
+		if fault != "" && p.step.Assignments[0].Fault != errCanceled.Error() { // the node may not be back
 			reason += "; " + fault
 		}
 		return p.finish(fsm.Canceled, reason)
@@ -66,7 +66,7 @@ func planTask(in planInput) decision {
 		return p.finish(fsm.Done, "")
 	case opstep.Of(next).Stops:
 		if reason := p.backupStopBlocker(p.task.Member); reason != "" {
-			return p.awaitMembers(p.op.Deadline, p.step.Parts[0].Ended, reason)
+			return p.awaitMembers(p.op.Deadline, p.step.Assignments[0].Ended, reason)
 		}
 	}
 	return p.advanceTo(next, p.task.Member)
@@ -101,7 +101,7 @@ func (p *taskPlan) advanceTo(step string, members ...string) decision {
 	case opstep.Of(step).Stops:
 		limit = min(limit, fsm.MaxStopped*time.Millisecond)
 	}
-	return decision{advance: &fsm.TurnOperation{ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}
+	return decision{advance: &fsm.StartNextStep{ID: p.op.ID, Number: p.op.StepNumber(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}
 }
 
 // planQueued starts the first step once the operation has nothing to wait for.
@@ -159,7 +159,7 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 		return reason
 	}
 	switch {
-	case p.state.Standstill.Active(p.millis()):
+	case p.state.SnapshotPause.Active(p.millis()):
 		return "" // start now so that no other snapshot can begin, then wait for the current one to end
 	case t.Copies == fsm.CopiesData:
 		return p.noStandbyLeftReason(id)
@@ -188,7 +188,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 			continue
 		}
 		if why := p.unableReason(kind, t, id); why != "" {
-			reasons = append(reasons, control.Explain(id, why))
+			reasons = append(reasons, control.ExplainUnfit(id, why))
 			continue
 		}
 		eligible = append(eligible, id)
@@ -227,7 +227,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, rationale, blocker strin
 
 // unableReason returns why a member cannot do a task, or "".
 func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
-	other, stopped := p.state.Working(id)
+	other, stopped := p.state.OperationStopping(id)
 	switch {
 	case p.absenceReason(id) != "":
 		return p.absenceReason(id)
@@ -249,7 +249,7 @@ func (p *planView) unableReason(kind string, t fsm.Task, id string) string {
 		return fmt.Sprintf("is busy with %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
-	case kind == fsm.KindBackup && p.unhealthyReason(id) != "" && !p.hasSnapshotTurn(id):
+	case kind == fsm.KindBackup && p.unhealthyReason(id) != "" && !p.hasSnapshotLock(id):
 		return p.unhealthyReason(id)
 	case kind == fsm.KindBackup && t.Plan != "" && !p.downtimeAccepted && p.voteLossReason(id) != "":
 		return p.voteLossReason(id)
@@ -271,13 +271,13 @@ func (p *planView) lacksRepository(id, name string) bool {
 // occupied reports whether a member is busy with another backup operation.
 func (p *planView) occupied(id string) bool {
 	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
-		part, ok := o.Current().Part(id)
+		part, ok := o.Current().AssignmentOf(id)
 		return o.Task != nil && o.ID != p.op.ID && ok && part.Ended == 0
 	})
 }
 
 func (p *taskPlan) planRunningStep() decision {
-	part := p.step.Parts[0]
+	part := p.step.Assignments[0]
 	id := part.Member
 	if d, ok := p.giveUp(); ok {
 		return d
@@ -343,7 +343,7 @@ func (p *planView) noStandbyLeftReason(id string) string {
 		return ""
 	}
 	return fmt.Sprintf("no fit standby would be left while the node of %s is stopped: %s",
-		id, cmp.Or(control.Reasons(list), "none has reported yet"))
+		id, cmp.Or(control.UnfitReasons(list), "none has reported yet"))
 }
 
 // farFromOurWindows reports whether a slot is more than a margin away from all of our windows. If no gap between them

@@ -18,7 +18,7 @@ func taskAt(kind, copies, step, member string) *operationFixture {
 	w.op.Kind, w.op.Roll = kind, nil
 	w.op.Task = &fsm.Task{Repository: "main", Copies: copies, Backup: tasked, Limit: 7_200_000, Member: member}
 	if member != "" {
-		w.now().Parts = []fsm.Part{{Member: member, Incarnation: w.s.Members[member].Incarnation}}
+		w.now().Assignments = []fsm.Assignment{{Member: member, Incarnation: w.s.Members[member].Incarnation}}
 		w.now().Assignee = member
 	}
 	for id := range w.peers {
@@ -209,7 +209,7 @@ func otherTask(kind, step, id string) func(*operationFixture) {
 	return func(w *operationFixture) {
 		w.s.Operations = append(w.s.Operations, fsm.Operation{
 			ID: 40, Kind: kind, Task: &fsm.Task{Repository: "main", Member: id, Backup: "x"}, Outcome: fsm.Running,
-			Steps: []fsm.Step{{Name: step, Assignee: id, Parts: []fsm.Part{{Member: id, Incarnation: w.s.Members[id].Incarnation}}}},
+			Steps: []fsm.Step{{Name: step, Assignee: id, Assignments: []fsm.Assignment{{Member: id, Incarnation: w.s.Members[id].Incarnation}}}},
 		})
 	}
 }

@@ -54,22 +54,22 @@ func (p *planView) awaitsRepair(id string) bool {
 
 // giveUp fails the step for an unavailable member. The operation then continues as after any other failure.
 func (p *planView) giveUp() (d decision, ok bool) {
-	ended := func(part fsm.Part) bool { return part.Ended != 0 }
-	sawBlock := func(part fsm.Part) bool { return ended(part) && !part.Has(fsm.CauseGivenUp) }
-	awaitsFork := p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, sawBlock)
+	ended := func(part fsm.Assignment) bool { return part.Ended != 0 }
+	sawBlock := func(part fsm.Assignment) bool { return ended(part) && !part.Has(fsm.CauseGivenUp) }
+	awaitsFork := p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Assignments, sawBlock)
 	awaitsChain := p.step.Name == fsm.StepTrigger || awaitsFork
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		if awaitsChain && !p.awaitsRepair(part.Member) {
 			continue
 		}
 		var standbySince int64
 		// In a step with several members, the holder just waits for its turn.
-		if len(p.step.Parts) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
+		if len(p.step.Assignments) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
 			standbySince = p.step.Since
 		}
 		if why := p.unavailableReason(part.Member, standbySince); why != "" && !ended(part) {
 			return decision{giveUp: &fsm.ReportOperation{
-				ID: p.op.ID, Number: p.op.Number(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
+				ID: p.op.ID, Number: p.op.StepNumber(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
 				Percent: part.Percent, Text: part.Text, Ended: true, Fault: "it " + why, Cause: fsm.CauseGivenUp,
 			}}, true
 		}

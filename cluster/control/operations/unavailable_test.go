@@ -15,7 +15,7 @@ func TestAnUnavailableMemberIsGivenUp(t *testing.T) {
 		return w.later(d)
 	}
 	paused := func(w *operationFixture) *operationFixture {
-		w.now().Parts[0].Cause = fsm.CauseHoldsLease
+		w.now().Assignments[0].Cause = fsm.CauseHoldsLease
 		return w.holder("b")
 	}
 	upload := func() *operationFixture { return backup(fsm.CopiesData, fsm.StepStore, "b") }

@@ -46,7 +46,7 @@ func TestRetentionWithAWrongClock(t *testing.T) {
 				s.Backups[id] = fsm.Backup{
 					ID: id, Repository: "main", State: fsm.BackupDone, Operation: uint64(i + 1),
 					Created: dated.UnixMilli(), Ended: dated.UnixMilli(), Expires: dated.Add(7 * day).UnixMilli(),
-					Of: fsm.Stored{HeadTime: made.UnixMilli()},
+					Of: fsm.BackupContents{HeadTime: made.UnixMilli()},
 				}
 			}
 			clock := now.Add(c.offset)

@@ -20,8 +20,8 @@ const SettingWaits = "setting_waits"
 // NodeStranded is the alert code for a node whose peers probably no longer have the blocks that it needs.
 const NodeStranded = "node_stranded"
 
-// ChoreTime is the time allowed for a reboot, or for the next step of other planned maintenance.
-const ChoreTime = 10 * time.Minute
+// MaintenanceDelay is the time allowed for a reboot, or for the next step of other planned maintenance.
+const MaintenanceDelay = 10 * time.Minute
 
 // Type holds the properties shared by all alerts with one code.
 type Type struct {
@@ -37,19 +37,19 @@ type Type struct {
 	Silence bool // the alert's member has stopped reporting
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
-	// Chore is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
-	// is delayed by ChoreTime.
-	Chore bool `toml:"chore"`
-	// ChoreIfYielded applies the same delay, at any severity, while a node outside the cluster is producing.
-	ChoreIfYielded bool `toml:"chore_if_yielded"`
+	// DuringMaintenance is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
+	// is delayed by MaintenanceDelay.
+	DuringMaintenance bool `toml:"chore"`
+	// DelayIfYielded applies the same delay, at any severity, while a node outside the cluster is producing.
+	DelayIfYielded bool `toml:"chore_if_yielded"`
 	// FromChain is set if any member can detect the problem on the chain, so the alert stays visible while the affected
 	// member is silent.
 	FromChain bool `toml:"from_chain"`
-	// Lapses is set if the alert can clear while its member is silent, because it concerns a role that a silent member
+	// ClearsWhileSilent is set if the alert can clear while its member is silent, because it concerns a role that a silent member
 	// loses, or is derived from the raft log. Other alerts stay until the member reports again.
-	Lapses bool `toml:"lapses"`
-	// Roams is set for a cluster-wide alert that names whichever member currently shows the problem.
-	Roams bool `toml:"roams"`
+	ClearsWhileSilent bool `toml:"lapses"`
+	// MemberVaries is set for a cluster-wide alert that names whichever member currently shows the problem.
+	MemberVaries bool `toml:"roams"`
 
 	Hint     string    // a shell command; MEMBER stands for the affected member. A rule may override it
 	OnHost   bool      `toml:"on_host"` // Hint must be run on the affected member's host
@@ -65,7 +65,7 @@ func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[sub
 
 // KeyMember returns the member to use in an alert's key, which must not change while the cause persists.
 func KeyMember(a wire.Alert) string {
-	if Of(a.Code).Roams {
+	if Of(a.Code).MemberVaries {
 		return ""
 	}
 	return a.Member

@@ -28,7 +28,7 @@ func lone(head int64) (*fsm.State, map[string]health.Peer) {
 
 func TestReached(t *testing.T) {
 	outage := func(since, until time.Duration) func(*fsm.State) {
-		return func(s *fsm.State) { s.Unrecorded = fsm.Unrecorded{Since: ago(since), Until: ago(until)} }
+		return func(s *fsm.State) { s.Unrecorded = fsm.LogGap{Since: ago(since), Until: ago(until)} }
 	}
 	unchanged := func(*fsm.State) {}
 	for _, c := range []struct {

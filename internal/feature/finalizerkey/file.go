@@ -63,7 +63,7 @@ func Generate(home string) error {
 	if err := (Public{Key: key.Public, Proof: key.Proof, Separate: true}).save(home); err != nil {
 		return err
 	}
-	if err := SetStanding(home, key.Public, Own); err != nil {
+	if err := SetStatus(home, key.Public, Own); err != nil {
 		return err
 	}
 	return write(path, []byte(start+key.Provider()+"\n"))

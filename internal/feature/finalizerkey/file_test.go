@@ -61,7 +61,7 @@ func TestTakenHint(t *testing.T) {
 	} {
 		home := t.TempDir()
 		files.Write(t, filepath.Join(home, tc.file), "signature-provider = "+ours+"=KEY:PVT_BLS_x")
-		if got := TakenHint(home, ours, tc.all); !strings.Contains(got, tc.want) {
+		if got := InUseHint(home, ours, tc.all); !strings.Contains(got, tc.want) {
 			t.Errorf("got %q, want it to contain %q", got, tc.want)
 		}
 	}

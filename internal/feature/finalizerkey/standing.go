@@ -13,24 +13,24 @@ import (
 	"roundtable/durable"
 )
 
-// Standing is a key's status: whether a home's node may use it.
-type Standing string
+// KeyStatus is a key's status: whether a home's node may use it.
+type KeyStatus string
 
 // The standings. They are stored in the home.
 const (
-	Unknown Standing = ""      // the operator supplied it, and the chain has not shown whether it is in use
-	Taken   Standing = "taken" // another node has voted with it. Only an operator clears this: that node may return
-	Free    Standing = "free"  // no other node votes with it; this node gets it at its next start
-	Own     Standing = "own"   // it was generated here, or this node has run with it
+	Unknown KeyStatus = ""      // the operator supplied it, and the chain has not shown whether it is in use
+	InUse   KeyStatus = "taken" // another node has voted with it. Only an operator clears this: that node may return
+	Free    KeyStatus = "free"  // no other node votes with it; this node gets it at its next start
+	Own     KeyStatus = "own"   // it was generated here, or this node has run with it
 )
 
 // Usable reports whether the node may be started with the key.
-func (s Standing) Usable() bool { return s == Free || s == Own }
+func (s KeyStatus) Usable() bool { return s == Free || s == Own }
 
-// TakenHint says what an operator can do about a key that is Taken. all lists the keys in the member's configuration.
-func TakenHint(home, key string, all []string) string {
+// InUseHint says what an operator can do about a key that is Taken. all lists the keys in the member's configuration.
+func InUseHint(home, key string, all []string) string {
 	text := "delete its line from your " + Source(home, key)
-	if !slices.ContainsFunc(all, func(other string) bool { return other != key && StandingOf(home, other) != Taken }) {
+	if !slices.ContainsFunc(all, func(other string) bool { return other != key && StatusOf(home, other) != InUse }) {
 		text += " and give this member its own key, as roundtable init --start does"
 	}
 	return text + "; or stop the other node for good, then run on this host: roundtable finalizer reset"
@@ -43,20 +43,20 @@ func standingPath(home, key string) string {
 	return filepath.Join(home, standingsFolder, fmt.Sprintf("%.8x", sha256.Sum256([]byte(key))))
 }
 
-// StandingOf returns the recorded standing of a key. It is Unknown if it cannot be read.
-func StandingOf(home, key string) Standing { return readStanding(standingPath(home, key)) }
+// StatusOf returns the recorded standing of a key. It is Unknown if it cannot be read.
+func StatusOf(home, key string) KeyStatus { return readStanding(standingPath(home, key)) }
 
-func readStanding(path string) Standing {
+func readStanding(path string) KeyStatus {
 	text, _ := os.ReadFile(path)
-	if s := Standing(strings.TrimSpace(string(text))); s == Taken || s.Usable() {
+	if s := KeyStatus(strings.TrimSpace(string(text))); s == InUse || s.Usable() {
 		return s
 	}
 	return Unknown
 }
 
-// SetStanding records the standing of a key.
-func SetStanding(home, key string, s Standing) error {
-	if StandingOf(home, key) == s {
+// SetStatus records the standing of a key.
+func SetStatus(home, key string, s KeyStatus) error {
+	if StatusOf(home, key) == s {
 		return nil
 	}
 	return durable.Write(standingPath(home, key), []byte(s+"\n"))

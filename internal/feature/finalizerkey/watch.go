@@ -53,8 +53,8 @@ func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slo
 	}, err
 }
 
-// Current reports whether the node is in sync with a chain that is advancing.
-func (s Sample) Current() bool { return s.isRecent(s.Head) }
+// InSync reports whether the node is in sync with a chain that is advancing.
+func (s Sample) InSync() bool { return s.isRecent(s.Head) }
 
 func (s Sample) isRecent(slot chain.Slot) bool { return slot != 0 && slot+recentSlots >= s.Now }
 
@@ -94,15 +94,15 @@ func (s Sample) hasQuorumAlone(key string) bool {
 
 // CanConfirm reports whether to accept an operator's assurance that no other node has the key. The operator may be
 // wrong, and a node that lags behind the chain would not see the votes that show it.
-func (s Sample) CanConfirm(key string, standing Standing) bool {
-	if s.Current() {
+func (s Sample) CanConfirm(key string, standing KeyStatus) bool {
+	if s.InSync() {
 		return true
 	}
 	if s.Now == 0 || s.Syncing {
 		return false
 	}
 	// The node gets no new blocks: either it is cut off, or the chain has halted.
-	if standing != Taken {
+	if standing != InUse {
 		return true
 	}
 	// The key was seen voting. Accept only if the chain cannot advance without it, so that waiting would never end.
@@ -166,9 +166,9 @@ type Watch struct {
 
 // Observe adds a sample. It returns Taken if another node votes with the key, Free if none does, and Unknown if it is
 // too early to tell.
-func (w *Watch) Observe(key string, s Sample) Standing {
+func (w *Watch) Observe(key string, s Sample) KeyStatus {
 	previous := w.lastInSync
-	if s.Current() {
+	if s.InSync() {
 		w.lastInSync = s
 		if w.firstHead == 0 {
 			w.firstHead = s.Head
@@ -178,7 +178,7 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	w.activity = w.classify(key, previous, s)
 	switch w.activity {
 	case keyVoted:
-		return Taken
+		return InUse
 	case keyNotInPolicy:
 		w.silentSlots = 0
 		return Free
@@ -199,7 +199,7 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 // classify returns what the sample s shows about the key. previous is the last in-sync sample before it.
 func (w *Watch) classify(key string, previous, s Sample) keyActivity {
 	switch {
-	case !s.Current():
+	case !s.InSync():
 		return headIsStale
 	case s.lastVoteBy(key) > w.firstHead:
 		return keyVoted
@@ -237,5 +237,5 @@ func (w *Watch) chainHaltedWithout(key string, s Sample) bool {
 	return headStopped && w.silentSlots >= minSilenceBeforeHalt && s.hasQuorumAlone(key)
 }
 
-// Counting reports whether the last sample counted towards the silence after which the key is Free.
-func (w *Watch) Counting() bool { return w.activity == keySilent }
+// IsCountingSilence reports whether the last sample counted towards the silence after which the key is Free.
+func (w *Watch) IsCountingSilence() bool { return w.activity == keySilent }

@@ -43,12 +43,12 @@ func TestWatch(t *testing.T) {
 	for name, tc := range map[string]struct {
 		key  string
 		at   func(now chain.Slot) Sample
-		want Standing
+		want KeyStatus
 	}{
-		"another node votes": {ours, func(now chain.Slot) Sample { return sample(t, now, now, now) }, Taken},
+		"another node votes": {ours, func(now chain.Slot) Sample { return sample(t, now, now, now) }, InUse},
 		"its votes reach one producer only": {ours, func(now chain.Slot) Sample {
 			return sample(t, now, now-(now-start)%round, now)
-		}, Taken},
+		}, InUse},
 		"the other node has just been stopped": {ours, func(now chain.Slot) Sample {
 			return sample(t, now, start-1, now)
 		}, Free},
@@ -104,14 +104,14 @@ func TestCanConfirm(t *testing.T) {
 	for name, tc := range map[string]struct {
 		sample   Sample
 		key      string
-		standing Standing
+		standing KeyStatus
 		want     bool
 	}{
-		"in sync":                           {current, ours, Taken, true},
+		"in sync":                           {current, ours, InUse, true},
 		"no answer":                         {Sample{}, ours, Unknown, false},
-		"catching up":                       {syncing, theirs, Taken, false},
-		"cut off from a chain that goes on": {halted, ours, Taken, false},
-		"the chain needs the key":           {halted, theirs, Taken, true},
+		"catching up":                       {syncing, theirs, InUse, false},
+		"cut off from a chain that goes on": {halted, ours, InUse, false},
+		"the chain needs the key":           {halted, theirs, InUse, true},
 		"halted, and never seen voting":     {halted, ours, Unknown, true},
 	} {
 		if got := tc.sample.CanConfirm(tc.key, tc.standing); got != tc.want {

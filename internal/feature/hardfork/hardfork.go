@@ -62,14 +62,14 @@ func LeftBehind(s *fsm.State, fork fsm.Operation, id string) bool {
 	case fork.Outcome != fsm.Running && m.Joined > fork.Ended:
 		return false
 	}
-	return s.Homes[id].Runs.Tag != fork.Roll.Upgrade.Tag
+	return s.Homes[id].Reported.Tag != fork.Roll.Upgrade.Tag
 }
 
 // Benched reports whether a member must not get the lease, because it would continue the chain with the version from
 // before a hard fork that the others have just passed.
 func Benched(s *fsm.State, id string, now time.Time) bool {
 	// After a long wait, the next operation pushes a hard fork off the list of operations.
-	fork, ok := Passed(s.Remembered())
+	fork, ok := Passed(s.KnownOperations())
 	if !ok || fork.Current().Name == fsm.StepFork { // during that step, the lease has rules of its own
 		return false
 	}

@@ -86,7 +86,7 @@ func movedLease(o fsm.Operation) bool {
 
 // Pending reports whether a changed node is still on trial: it has yet to run for upgrade.min_ready without a crash, or
 // to sign a window.
-func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
+func Pending(own health.Stability) bool { return own.NotYetStable || own.Untried }
 
 // SharesHoldersRisk returns the members that would probably fail in the same way as the holder, if the holder's upgrade
 // or reconfiguration is still on trial.
@@ -97,8 +97,8 @@ func SharesHoldersRisk(s *fsm.State, peers map[string]health.Peer) []string {
 	}
 	var unchanged []string
 	for _, o := range s.RunningOperations() {
-		if o.Rolling() && o.Current().Name == fsm.StepHandOver && !slices.Contains(s.Left(o), holder) {
-			unchanged = s.Left(o)
+		if o.Rolling() && o.Current().Name == fsm.StepHandOver && !slices.Contains(s.RemainingMembers(o), holder) {
+			unchanged = s.RemainingMembers(o)
 		}
 	}
 	change := s.Homes[holder].Trial.Operation

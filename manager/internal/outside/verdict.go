@@ -19,7 +19,7 @@ const disagreementThreshold = 3
 
 // pollSummary summarizes the polls so far.
 type pollSummary struct {
-	health.Outside
+	health.OutsideView
 	missingStreak int   // consecutive samples missing from at least one API and found on none
 	problem       error // one API's error, if none is usable
 }

@@ -28,7 +28,7 @@ func accessOf(s *fsm.State, self string, current bool) clusterSettings {
 		admitted: map[string]int64{}, peers: map[string]string{},
 	}
 	for id, m := range s.Members {
-		if at := s.Admitted(id); at != 0 {
+		if at := s.InviteUsedAt(id); at != 0 {
 			a.admitted[id] = at
 		}
 		if m.Reader && m.Firehose != "" && id != self {

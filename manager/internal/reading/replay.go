@@ -83,7 +83,7 @@ func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 
 // nodeInUse reports whether an operator or an operation may need the node left undisturbed.
 func nodeInUse(s *fsm.State, self string) bool {
-	_, snapshotting := s.Halted(self)
+	_, snapshotting := s.OperationPausing(self)
 	return s.Cluster.Maintenance || s.Members[self].Maintenance || snapshotting ||
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive)
 }

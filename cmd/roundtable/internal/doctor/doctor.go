@@ -85,7 +85,7 @@ func Examine(ctx context.Context, o Options) Report {
 	}
 	manager.HideSecrets(e.cfg)
 	e.runAll(ctx, step{"manager", networkLimit, func(e *exam, ctx context.Context) {
-		e.running = manager.Runs(ctx, e.cfg)
+		e.running = manager.IsRunning(ctx, e.cfg)
 		e.fetchOverview(ctx)
 		e.checkManager()
 	}})

@@ -227,9 +227,9 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 		return "", err
 	}
 	for _, key := range finalizerkey.Keys(finalizerkey.Without(old, finalizerkey.Keys(kept))) {
-		standing := finalizerkey.StandingOf(home, key)
+		standing := finalizerkey.StatusOf(home, key)
 		own := standing.Usable() || slices.Contains(finalizerkey.Keys(string(running)), key)
-		if own && standing != finalizerkey.Taken && !finalizerkey.IsRetired(next, key) {
+		if own && standing != finalizerkey.InUse && !finalizerkey.IsRetired(next, key) {
 			lines += finalizerkey.Line(old, key)
 		}
 	}

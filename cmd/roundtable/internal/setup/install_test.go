@@ -17,11 +17,11 @@ func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 	const line = "signature-provider = " + first + "=KEY:PVT_BLS_x\n"
 	for name, tc := range map[string]struct {
 		file, text string
-		standing   finalizerkey.Standing
+		standing   finalizerkey.KeyStatus
 		kept       bool
 	}{
 		"an unchecked key is set aside":  {},
-		"another node's key goes":        {standing: finalizerkey.Taken},
+		"another node's key goes":        {standing: finalizerkey.InUse},
 		"a checked key stays":            {standing: finalizerkey.Own, kept: true},
 		"the running node's key stays":   {file: "node/config/config.ini", text: line, kept: true},
 		"an earlier release's key stays": {file: "finalizer.json", text: `{"key": "` + first + `"}`, kept: true},
@@ -48,7 +48,7 @@ func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 			if tc.file != "" {
 				files.Write(t, filepath.Join(home, tc.file), tc.text)
 			}
-			if err := finalizerkey.SetStanding(home, first, tc.standing); err != nil {
+			if err := finalizerkey.SetStatus(home, first, tc.standing); err != nil {
 				t.Fatal(err)
 			}
 			keys := put(plain)

@@ -43,7 +43,7 @@ const SeeLogs = "; see job logs"
 
 // Result is how an attempt ended. Its Text is public, so it never quotes a program's output.
 type Result struct {
-	End   fsm.Ending
+	End   fsm.AttemptEnd
 	Text  string // a message, or the reason for EndLater and EndError
 	Block uint32 // with an action's EndFinal: the irreversible block containing its transaction
 	// BlockTime is the time of Block in Unix ms.

@@ -39,7 +39,7 @@ func (o Output) fileName() string { return fmt.Sprintf("%d-%d.log", o.Firing, o.
 // Read returns the newest output of a job that matches a firing and an attempt; 0 matches any. The attempt may
 // still be running.
 func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
-	if !fsm.JobName(job) {
+	if !fsm.IsValidJobName(job) {
 		return Output{}, ErrNoOutput
 	}
 	all, err := l.list(job)

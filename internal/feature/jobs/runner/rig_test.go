@@ -80,7 +80,7 @@ func (r *rig) Propose(_ context.Context, c fsm.Command, _ string) (uint64, error
 	if r.cutOff {
 		return 0, errLost
 	}
-	if err := r.state.Understood(c); err != nil {
+	if err := r.state.CheckAllCanDecode(c); err != nil {
 		return 0, err
 	}
 	err := r.apply(c, time.Now())

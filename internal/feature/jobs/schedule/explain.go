@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Outlook describes what a job will do next.
-type Outlook struct {
+// Forecast describes what a job will do next.
+type Forecast struct {
 	At    time.Time // of the next run, with jitter; zero if no time is set; in the past if the run is overdue
 	Block uint32    // of the next run, if the schedule is block-based
 	Retry time.Time // when the current run gets its next attempt; zero unless it is backing off
@@ -19,7 +19,7 @@ type Outlook struct {
 }
 
 // Explain predicts what the leader will do next with a job, assuming that the leader's clock is right.
-func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Outlook {
+func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Forecast {
 	l := newPlanner(s, peers, now)
 	var d, next decision
 	if j.Firing != nil {
@@ -28,7 +28,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 		d = l.fire(j)
 		next = d
 	}
-	o := Outlook{Waits: d.waitReason, Stuck: d.stuck}
+	o := Forecast{Waits: d.waitReason, Stuck: d.stuck}
 	if j.Firing != nil && d.at > l.millis() {
 		o.Retry = time.UnixMilli(d.at)
 	}

@@ -29,7 +29,7 @@ func TestANewClusterDoesNotTrustALaggingHead(t *testing.T) {
 			if !b.job().NeedsProof() {
 				t.Fatalf("got the firing %+v after the mark %+v, want one that needs a proof", b.job().Firing, b.job().Lost)
 			}
-			if got, want := b.state.SpanOfDoubt(b.job()).Until, founded.Add(30*time.Second).UnixMilli(); got != want {
+			if got, want := b.state.LogGapOf(b.job()).Until, founded.Add(30*time.Second).UnixMilli(); got != want {
 				t.Errorf("got a search until %d, want it until %d, when the last transaction has expired", got, want)
 			}
 		})

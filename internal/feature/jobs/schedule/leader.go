@@ -195,7 +195,7 @@ func (l *leader) handleResult(a proposalResult) {
 	pause := min(max(2*before, firstRetry), maxRetry)
 	l.retries[a.job] = retry{until: l.Now().Add(pause), pause: pause}
 	if pause == maxRetry && before != maxRetry { // one line per problem; a few failures are normal
-		l.Log.Warn("a job cannot proceed", "job", a.job, "entry", command.Kind(), "refused", control.Refused(a.err),
+		l.Log.Warn("a job cannot proceed", "job", a.job, "entry", command.Kind(), "refused", control.OnlyRefusals(a.err),
 			logkey.Err, a.err)
 	}
 }

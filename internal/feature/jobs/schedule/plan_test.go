@@ -95,7 +95,7 @@ func (b *bench) expect(after time.Duration, on string) {
 	}
 }
 
-func (b *bench) end(how fsm.Ending, items ...fsm.Item) {
+func (b *bench) end(how fsm.AttemptEnd, items ...fsm.Item) {
 	b.Helper()
 	r := fsm.ReportAttempt{ID: "j", Attempt: b.attempt().ID, Order: b.attempt().Order + 1, End: how, Items: items}
 	if how == fsm.EndFinal {

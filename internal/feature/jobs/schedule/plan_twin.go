@@ -13,7 +13,7 @@ func (l *planner) deferToTwin(j fsm.Job, fire fsm.FireJob) (d decision, ok bool)
 		fire.Skip = reason
 		return decision{command: fire}, true
 	}
-	if twin := l.withProposals.FiringTwin(j, fire); twin != "" {
+	if twin := l.withProposals.RunningDuplicate(j, fire); twin != "" {
 		return decision{waitReason: fmt.Sprintf("job %q is making the same payment", twin)}, true
 	}
 	return decision{}, false

@@ -97,7 +97,7 @@ func (l *ledger) prove(ctx context.Context, p *process, a runner.Attempt) (prove
 		return false, nil
 	}
 	state, _ := p.View()
-	span := state.SpanOfDoubt(a.Job)
+	span := state.LogGapOf(a.Job)
 	if err := clock.Sleep(ctx, time.Until(time.UnixMilli(span.Until))); err != nil {
 		return false, err
 	}
@@ -109,7 +109,7 @@ func (l *ledger) prove(ctx context.Context, p *process, a runner.Attempt) (prove
 	if !proven {
 		return false, nil
 	}
-	if _, err = p.Propose(ctx, fsm.ClearFiring{ID: a.Work.Job, Attempt: a.Work.Attempt}, ""); err == nil {
+	if _, err = p.Propose(ctx, fsm.AllowSigning{ID: a.Work.Job, Attempt: a.Work.Attempt}, ""); err == nil {
 		l.locked(func() { l.proven++ })
 	}
 	return true, err
@@ -155,7 +155,7 @@ func (l *ledger) pay(ctx context.Context, p *process, a runner.Attempt) error {
 func (l *ledger) settle() {
 	for _, spec := range payments() {
 		j, done, undecidable := l.job(spec.ID), false, false
-		if !j.Unsettled() {
+		if !j.OutcomeUnknown() {
 			continue
 		}
 		l.locked(func() {

@@ -92,7 +92,7 @@ func (laterError) Is(target error) bool { return target == ErrLater }
 
 // ending is an outcome, from the chain or the job's program, that ends an attempt without failing it.
 type ending struct {
-	end  fsm.Ending
+	end  fsm.AttemptEnd
 	text string
 }
 

@@ -168,7 +168,7 @@ func TestSeededFaults(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	for text, end := range map[string]fsm.Ending{"already claimed today": fsm.EndLater, "no pay": fsm.EndError} {
+	for text, end := range map[string]fsm.AttemptEnd{"already claimed today": fsm.EndLater, "no pay": fsm.EndError} {
 		inWorld(t, "of the dry run: "+text, func(t *testing.T, w *world) {
 			w.refusals["compute"] = text
 			w.want(end, text)
@@ -320,7 +320,7 @@ func TestDataFromAProgram(t *testing.T) {
 	for _, c := range []struct {
 		data string
 		err  error
-		end  fsm.Ending
+		end  fsm.AttemptEnd
 		text string
 	}{
 		{`{"owner":"bp"}`, nil, fsm.EndFinal, ""},

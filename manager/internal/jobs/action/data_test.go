@@ -34,7 +34,7 @@ func TestWhatADataCommandCanSay(t *testing.T) {
 			if got := w.want(want.End, want.Text); got.Works != (want.End == fsm.EndLater) {
 				t.Errorf("got %+v", got)
 			}
-			w.wantEffects(map[fsm.Ending]int{fsm.EndFinal: 1}[want.End])
+			w.wantEffects(map[fsm.AttemptEnd]int{fsm.EndFinal: 1}[want.End])
 		}, func(s *fsm.JobSpec) { s.HasProgram, s.Action.Data = true, "" })
 	}
 }

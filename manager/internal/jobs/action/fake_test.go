@@ -172,7 +172,7 @@ func (w *world) attempt(ctx context.Context) runner.Result {
 }
 
 // want runs an attempt, and checks how it ends.
-func (w *world) want(end fsm.Ending, text string) runner.Result {
+func (w *world) want(end fsm.AttemptEnd, text string) runner.Result {
 	w.t.Helper()
 	result := w.attempt(w.t.Context())
 	if result.End != end || !strings.Contains(result.Text, text) {

@@ -13,7 +13,7 @@ import (
 func (w *world) restart(version uint32) {
 	w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: version, Started: time.Now().UnixMilli()}
 	last := w.state.Continuity.At
-	if confirm := (fsm.ConfirmLog{Previous: last, Outage: last != 0}); w.state.Understood(confirm) == nil {
+	if confirm := (fsm.ConfirmLog{Previous: last, Outage: last != 0}); w.state.CheckAllCanDecode(confirm) == nil {
 		must(w.t, w.apply(confirm))
 	}
 }
@@ -39,7 +39,7 @@ func TestAFiringThatFellDueInAnOutage(t *testing.T) {
 		for name, c := range map[string]struct {
 			version uint32
 			putBack bool
-			want    fsm.Ending
+			want    fsm.AttemptEnd
 			resume  func(*world)
 		}{
 			"a reboot":                         {fsm.EntryVersion, false, fsm.EndFinal, fire},
@@ -95,7 +95,7 @@ func TestAReloadDoesNotMistakeAnotherJobsActions(t *testing.T) {
 func TestAReloadWithoutABlockLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		lag  uint32
-		want fsm.Ending
+		want fsm.AttemptEnd
 	}{
 		"the span is still reversible": {40, fsm.EndFinal},
 		"its first blocks are gone":    {4, fsm.EndInDoubt},

@@ -21,7 +21,7 @@ const firstBlockAfterGenesis = 2
 // Span is the period in which a run may have taken effect without being recorded, and the blocks of that period. The
 // block range is overestimated if the node lacks blocks.
 type Span struct {
-	fsm.Unrecorded
+	fsm.LogGap
 	First, Last uint32 // empty if First > Last
 }
 
@@ -36,7 +36,7 @@ func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
 
 func (s *Sender) span(ctx context.Context, job fsm.Job, info node.Info) (Span, error) {
 	state, _ := s.cfg.Cluster.View()
-	span := Span{Unrecorded: state.SpanOfDoubt(job), First: firstBlockAfterGenesis}
+	span := Span{LogGap: state.LogGapOf(job), First: firstBlockAfterGenesis}
 	if span.Since != 0 {
 		before, err := s.blockBoundsAt(ctx, info, span.Since-1)
 		if err != nil {

@@ -26,7 +26,7 @@ func TestWhatClearsAFiringAfterARecovery(t *testing.T) {
 		paid, prunesQuickly bool
 		data                string
 		refusals            map[string]string
-		want                fsm.Ending
+		want                fsm.AttemptEnd
 	}{
 		"no block has the action":   {want: fsm.EndFinal},
 		"a block may have it":       {paid: true, want: fsm.EndInDoubt},

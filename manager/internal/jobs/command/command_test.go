@@ -22,7 +22,7 @@ const testKey = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
 func TestHowACommandEnds(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string
-		end    fsm.Ending
+		end    fsm.AttemptEnd
 		text   string
 	}{
 		"silent":            {`true`, fsm.EndFinal, ""},

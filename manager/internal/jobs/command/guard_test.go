@@ -164,7 +164,7 @@ func TestAHostThatCannotConfineRunsOnlyWhatIsAllowed(t *testing.T) {
 	before := Unconfined
 	Unconfined = func() string { return "the kernel has no Landlock" }
 	t.Cleanup(func() { Unconfined = before })
-	for allowed, want := range map[bool]fsm.Ending{false: fsm.EndError, true: fsm.EndFinal} {
+	for allowed, want := range map[bool]fsm.AttemptEnd{false: fsm.EndError, true: fsm.EndFinal} {
 		r := newRig(t)
 		r.command.AllowUnconfined = allowed
 		expect(t, r.run(t.Context(), "touch", "started"), want, "")

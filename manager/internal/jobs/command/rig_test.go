@@ -187,7 +187,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func expect(t *testing.T, got runner.Result, end fsm.Ending, text string) {
+func expect(t *testing.T, got runner.Result, end fsm.AttemptEnd, text string) {
 	t.Helper()
 	if got.End != end || !strings.Contains(got.Text, text) {
 		t.Errorf("ended with %s %q, want %s %q", got.End, got.Text, end, text)

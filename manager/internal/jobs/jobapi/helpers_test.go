@@ -103,7 +103,7 @@ func (w *world) addToken(name, role string) (id string) {
 func (w *world) propose(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.state.Understood(c); err != nil {
+	if err := w.state.CheckAllCanDecode(c); err != nil {
 		return 0, err
 	}
 	next, r := w.state.Apply(fsm.Entry{

@@ -119,7 +119,7 @@ func badInput(hint, format string, args ...any) error {
 }
 
 func checkName(field, name string) error {
-	if fsm.JobName(name) {
+	if fsm.IsValidJobName(name) {
 		return nil
 	}
 	hint := fmt.Sprintf("use 1 to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID)

@@ -31,8 +31,8 @@ func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time
 	if v.Firing != nil {
 		v.Firing.Retry = formatTime(outlook.Retry)
 	}
-	if j.InDoubt() || (j.Unsettled() && now.UnixMilli() > j.Firing.Tx.Expires) {
-		span := state.SpanOfDoubt(j)
+	if j.InDoubt() || (j.OutcomeUnknown() && now.UnixMilli() > j.Firing.Tx.Expires) {
+		span := state.LogGapOf(j)
 		v.Firing.Span = wire.JobSpan{Since: wire.FormatMillis(span.Since), Until: wire.FormatMillis(span.Until)}
 	}
 	for _, d := range slices.Backward(j.Displaced) {
@@ -158,7 +158,7 @@ func firingView(j fsm.Job) *wire.JobFiring {
 	if f.Tx != nil {
 		v.Transaction, v.Expires = f.Tx.ID, wire.FormatMillis(f.Tx.Expires)
 	}
-	v.Later = len(f.Pieces) == 1 && f.Pieces[0].Laters > 0 && f.Pieces[0].Failures == 0 && !j.Unsettled()
+	v.Later = len(f.Pieces) == 1 && f.Pieces[0].Laters > 0 && f.Pieces[0].Failures == 0 && !j.OutcomeUnknown()
 	for _, p := range f.Pieces {
 		if a := p.Attempt; a != nil {
 			v.Running = append(v.Running, wire.JobAttempt{

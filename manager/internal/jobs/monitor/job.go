@@ -69,7 +69,7 @@ func (j job) checkFailures() {
 	if j.Failures > 1 {
 		d.Detail("; %d runs have failed", j.Failures)
 	}
-	if twin, ok := j.snapshot.State.PayingTwin(j.Job); ok {
+	if twin, ok := j.snapshot.State.PayingDuplicate(j.Job); ok {
 		d.Detail("; job %s made the same payment %s ago", twin.Spec.ID, ageText(j.snapshot, twin.Succeeded))
 	}
 	if j.Succeeded != 0 {
@@ -116,7 +116,7 @@ func (j job) checkInDoubt() {
 	}
 }
 
-func (j job) scheduleStatus() schedule.Outlook {
+func (j job) scheduleStatus() schedule.Forecast {
 	return schedule.Explain(j.snapshot.State, j.Job, j.snapshot.Peers, j.snapshot.Now)
 }
 
@@ -151,7 +151,7 @@ func (j job) checkProgress() {
 		missed = nil
 	}
 	lag, _ := lagOf(j.Job, lib)
-	twin, hasTwin := s.State.PayingTwin(j.Job)
+	twin, hasTwin := s.State.PayingDuplicate(j.Job)
 	switch {
 	case o.Stuck && o.Since.IsZero():
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits)

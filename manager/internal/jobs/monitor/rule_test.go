@@ -225,11 +225,11 @@ var ruleCases = []struct {
 	{"dropped for both causes", func(_ snapshot, j jobState) {
 		j.Counts.Dropped = 1
 		j.DroppedAt = ago(time.Minute)
-		j.Displaced = []fsm.Displaced{{At: ago(day), Count: 1}, {At: j.DroppedAt, Count: 2}}
+		j.Displaced = []fsm.DroppedFirings{{At: ago(day), Count: 1}, {At: j.DroppedAt, Count: 2}}
 	}, "warning job_events_dropped: job feed has dropped runs: its queue was full, or it could not run them in time; 3"},
 	{"dropped after an outage", func(_ snapshot, j jobState) {
 		j.Spec.Kind, j.Lost.Until, j.DroppedAt = fsm.JobAction, ago(time.Hour), ago(time.Minute)
-		j.Displaced = []fsm.Displaced{{At: j.Lost.Until, Count: 1}}
+		j.Displaced = []fsm.DroppedFirings{{At: j.Lost.Until, Count: 1}}
 	}, "warning job_events_dropped: job feed has dropped runs: it could not run them in time; 1 so far, " +
 		"the last 1 min ago; any action that was due during an outage may have been sent"},
 	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},

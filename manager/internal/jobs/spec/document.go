@@ -28,7 +28,7 @@ var privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|PRIVATE KEY---
 
 func decode(id string, text []byte) (*document, *Error) {
 	doc := &document{file: tomlfile.Printable(id) + extension}
-	if !fsm.JobName(id) {
+	if !fsm.IsValidJobName(id) {
 		return nil, &Error{File: doc.file, Cause: "this is not a valid name for a job",
 			Hint: fmt.Sprintf("use up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID)}
 	}

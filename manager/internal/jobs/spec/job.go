@@ -191,7 +191,7 @@ func readCapability(t table, id string) string {
 		return id
 	}
 	needs := t.text("needs")
-	if !fsm.JobName(needs) {
+	if !fsm.IsValidJobName(needs) {
 		t.fail("needs", fmt.Sprintf("use up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID),
 			"is not a valid name for an ability")
 	}

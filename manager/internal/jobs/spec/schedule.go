@@ -35,7 +35,7 @@ func readSchedule(root table, s *fsm.JobSpec) {
 		Blocks: root.blocks("every_blocks", 2), AtBlock: root.blocks("at_block", 1),
 		Cron: readCron(root), Zone: readZone(root), On: readEvent(root), Follows: root.text("follows"),
 	}
-	if follows := s.When.Follows; follows == s.ID || (follows != "" && !fsm.JobName(follows)) {
+	if follows := s.When.Follows; follows == s.ID || (follows != "" && !fsm.IsValidJobName(follows)) {
 		root.fail("follows", `for example: follows = "claim" for claim.toml`, "must be the name of another job")
 	}
 	s.Jitter, s.Late = root.millis("jitter", 0, 0), root.millis("late", 0, time.Second)

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"roundtable/node/reader/internal/block"
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 	"roundtable/node/reader/internal/readertest"
 	"roundtable/security"
 )

@@ -14,7 +14,7 @@ import (
 	"connectrpc.com/connect"
 
 	"roundtable/node/reader/internal/block"
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 )
 
 // maxResponse is larger than any block that 200 MiB of deep-mind lines is likely to produce.

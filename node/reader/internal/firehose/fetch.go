@@ -9,7 +9,7 @@ import (
 	"connectrpc.com/connect"
 
 	"roundtable/node/reader/internal/block"
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 )
 
 // fetch implements sf.firehose.v2.Fetch/Block. In gRPC, a single response is the same as a stream of one.

@@ -17,7 +17,7 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 )
 
 // bigBlock is large enough for a few dozen to fill the 4 MiB that a Go client buffers for a stream.

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/bstream"
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 )
 
 // fieldBlock is the payload's field number in Stream and Fetch responses.

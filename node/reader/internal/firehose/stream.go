@@ -7,7 +7,7 @@ import (
 	"connectrpc.com/connect"
 
 	"roundtable/node/reader/internal/block"
-	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+	"roundtable/node/reader/internal/pb/firehose"
 )
 
 // stream implements sf.firehose.v2.Stream/Blocks.

@@ -12,9 +12,9 @@ import "slices"
 //   - whether a failure was the fault of the configuration;
 //   - when a new overlay is known to work, so that no later failure reverts it.
 
-// evidenceSince is the entry version that added Roll.OnEvidence. A rollout without that flag blames every failure on
+// configFaultSince is the entry version that added Roll.OnEvidence. A rollout without that flag blames every failure on
 // its configuration.
-const evidenceSince = 8
+const configFaultSince = 8
 
 // configFault is the evidence that a member's new configuration made its node fail.
 type configFault int
@@ -44,9 +44,9 @@ func (s *State) evaluateConfig(rollout Operation, member string) (refused bool) 
 	config := rollout.Roll.Configs[member]
 	home := s.Homes[member]
 	if refused {
-		home.Refused = config
-	} else if home.Refused == config {
-		home.Refused = ""
+		home.RefusedConfig = config
+	} else if home.RefusedConfig == config {
+		home.RefusedConfig = ""
 	}
 	s.Homes = withKey(s.Homes, member, home)
 	return refused
@@ -71,7 +71,7 @@ func (s *State) findConfigFault(rollout Operation, member string) configFault {
 // configFailedEarlier reports whether an earlier rollout gave the member the same configuration, and its node worked
 // again only after the rollback.
 func (s *State) configFailedEarlier(rollout Operation, member string) bool {
-	for _, earlier := range s.Remembered() {
+	for _, earlier := range s.KnownOperations() {
 		if earlier.ID >= rollout.ID || earlier.Kind != KindRollout {
 			continue
 		}
@@ -86,32 +86,32 @@ func (s *State) configFailedEarlier(rollout Operation, member string) bool {
 // failedOnlyWithNewConfig reports whether a member reported the cause when it restarted with the new configuration, and
 // has not reported it for the rollback.
 func (o Operation) failedOnlyWithNewConfig(member string, cause Cause) bool {
-	restart := o.partAt(StepRestart, member)
-	rollback := o.partAt(StepUndo, member)
+	restart := o.assignmentAt(StepRestart, member)
+	rollback := o.assignmentAt(StepUndo, member)
 	return restart.Has(cause) && !rollback.Has(cause)
 }
 
 // fixedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
 // previous one.
 func (o Operation) fixedByRollback(member string) bool {
-	restart := o.partAt(StepRestart, member)
+	restart := o.assignmentAt(StepRestart, member)
 	if restart.Ended == 0 || restart.Has(CauseGivenUp) {
 		return false // the restart was cut short, so it says nothing about the configuration
 	}
 	return slices.Contains(o.Roll.Undone, member)
 }
 
-// partAt returns a member's progress in the first step of that name in which it took part; zero if there is none.
-func (o Operation) partAt(stepName, member string) Part {
+// assignmentAt returns a member's progress in the first step of that name in which it took part; zero if there is none.
+func (o Operation) assignmentAt(stepName, member string) Assignment {
 	for _, step := range o.Steps {
 		if step.Name != stepName {
 			continue
 		}
-		if part, ok := step.Part(member); ok {
+		if part, ok := step.AssignmentOf(member); ok {
 			return part
 		}
 	}
-	return Part{}
+	return Assignment{}
 }
 
 // confirmOverlay forgets the previous overlay once the current one is known to work.
@@ -121,7 +121,7 @@ func (o Operation) partAt(stepName, member string) Part {
 // the previous one were still kept then, the next mistake in a member's own config.ini would revert a good overlay.
 func (s *State) confirmOverlay() {
 	if s.canConfirmOverlay() {
-		s.Cluster.Proven = nil
+		s.Cluster.PreviousOverlay = nil
 	}
 }
 
@@ -134,14 +134,14 @@ func (s *State) confirmOverlayAfterRemoval() {
 		return
 	}
 	if s.useVersion(confirmOnRemovalSince) {
-		s.Cluster.Proven = nil
+		s.Cluster.PreviousOverlay = nil
 	}
 }
 
 // canConfirmOverlay reports whether the overlay is still unconfirmed, but has passed a health check and runs on all
 // nodes.
 func (s *State) canConfirmOverlay() bool {
-	if s.Cluster.Proven == nil {
+	if s.Cluster.PreviousOverlay == nil {
 		return false // already confirmed
 	}
 	if slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
@@ -152,11 +152,11 @@ func (s *State) canConfirmOverlay() bool {
 
 // overlayPassedHealthCheck reports whether a rollout of the current overlay has succeeded on at least one member.
 func (s *State) overlayPassedHealthCheck() bool {
-	for _, o := range s.Remembered() {
-		if o.Kind != KindRollout || !o.Roll.OnEvidence {
+	for _, o := range s.KnownOperations() {
+		if o.Kind != KindRollout || !o.Roll.RefuseOnlyIfAtFault {
 			continue
 		}
-		if o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0 {
+		if o.Roll.OverlayRevision == s.Cluster.OverlayRevision && len(o.Roll.Done) > 0 {
 			return true
 		}
 	}
@@ -170,8 +170,8 @@ func (s *State) allNodesRunOverlay() bool {
 		if !s.Members[id].HasNode() {
 			continue
 		}
-		reported := s.Homes[id].Runs
-		if reported.Overlaid != s.Cluster.Overlaid || reported.Offers != "" {
+		reported := s.Homes[id].Reported
+		if reported.OverlayRevision != s.Cluster.OverlayRevision || reported.OfferedConfig != "" {
 			return false
 		}
 	}

@@ -8,7 +8,7 @@ import (
 // playRollout plays a rollout that needs evidence. The fault of a line "bad MEMBER FAULT" is also its cause.
 func playRollout(t *testing.T, s *State, script string) *State {
 	t.Helper()
-	start := rollout(func(r *Roll) { r.OnEvidence = true })
+	start := rollout(func(r *Roll) { r.RefuseOnlyIfAtFault = true })
 	s = must(t, s, start)
 	for line := range strings.SplitSeq(script, ", ") {
 		command := parseScriptLine(t, s, line).Command
@@ -46,7 +46,7 @@ func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
 		for _, script := range c.rollouts {
 			s = playRollout(t, s, script)
 		}
-		if refused, discarded := s.Homes["b"].Refused != "", s.Cluster.Overlay == ""; refused != c.want || discarded != c.want {
+		if refused, discarded := s.Homes["b"].RefusedConfig != "", s.Cluster.Overlay == ""; refused != c.want || discarded != c.want {
 			t.Errorf("%s: got refused %t and overlay discarded %t, want both %t", name, refused, discarded, c.want)
 		}
 	}
@@ -54,27 +54,27 @@ func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
 
 func TestAnOverlayOnAllNodesIsProvenWithoutAWholeRollout(t *testing.T) {
 	s := overlayRead(must(t, withVersions(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
-	runs := Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Overlaid: s.Cluster.Overlaid}
+	runs := NodeReport{Tag: "v1.0.0", Config: "c1", OfferedConfig: "c2", OverlayRevision: s.Cluster.OverlayRevision}
 	s = playRollout(t, must(t, s, PutHome{"a", runs}), "restart b, ok b, failed")
-	if s.Cluster.Proven == nil {
+	if s.Cluster.PreviousOverlay == nil {
 		t.Fatal("got a proven overlay, want it unproven while a lacks it")
 	}
-	runs.Config, runs.Offers = "c2", ""
-	if s = must(t, s, PutHome{"a", runs}, PutHome{"b", runs}, PutHome{"c", runs}); s.Cluster.Proven != nil {
-		t.Errorf("got the way back to %q, want none", *s.Cluster.Proven)
+	runs.Config, runs.OfferedConfig = "c2", ""
+	if s = must(t, s, PutHome{"a", runs}, PutHome{"b", runs}, PutHome{"c", runs}); s.Cluster.PreviousOverlay != nil {
+		t.Errorf("got the way back to %q, want none", *s.Cluster.PreviousOverlay)
 	}
 }
 
 func TestAnOverlayIsProvenOnceTheLastNodeWithoutItIsRemoved(t *testing.T) {
 	const since = confirmOnRemovalSince
 	old := overlayRead(must(t, withVersions(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
-	behind := Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Overlaid: old.Cluster.Overlaid}
+	behind := NodeReport{Tag: "v1.0.0", Config: "c1", OfferedConfig: "c2", OverlayRevision: old.Cluster.OverlayRevision}
 	old = playRollout(t, must(t, old, PutHome{"c", behind}), "restart b, ok b, failed")
-	runs := Runs{Tag: "v1.0.0", Config: "c2", Overlaid: old.Cluster.Overlaid}
+	runs := NodeReport{Tag: "v1.0.0", Config: "c2", OverlayRevision: old.Cluster.OverlayRevision}
 	old = must(t, old, PutHome{"a", runs}, PutHome{"b", runs})
 	for version, want := range map[uint32]bool{since: true, since - 1: false} {
 		s := must(t, heldAt(version, old), RemoveMember{ID: "c", Ban: true})
-		if proven := s.Cluster.Proven == nil; proven != want {
+		if proven := s.Cluster.PreviousOverlay == nil; proven != want {
 			t.Errorf("entry version %d: got proven %t, want %t", version, proven, want)
 		}
 	}

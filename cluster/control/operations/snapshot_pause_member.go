@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	turnRenewInterval = 4 * time.Second
+	lockRenewInterval = 4 * time.Second
 	// caughtUpPeriod is how long a node must have followed the chain again before its turn ends.
 	caughtUpPeriod = 2 * time.Second
 	// takeBackAttempts allows enough handoff attempts to outlast a brief stall or another producer's missed window.
@@ -44,22 +44,22 @@ func (m *Coordinator) takeSnapshots(ctx context.Context) {
 		own := m.backups.LocalSnapshots()
 		var plan snapshotPlan
 		var err error
-		switch t := s.Standstill; {
+		switch t := s.SnapshotPause; {
 		case s.Members[m.id].Incarnation != m.incarnation || m.clockOff():
 		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager process started this turn
-			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, caughtUpPeriod); return nil })
+			err = m.withSnapshotLock(ctx, t.Long, func(*snapshotLock) error { m.awaitCaughtUp(ctx, caughtUpPeriod); return nil })
 		case snapshotDue(own, m.now()):
 			plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own)
 			if plan.now {
 				err = m.takeSnapshot(ctx, plan)
-			} else if plan.blocked != "" && !acceptsStandstill(s.Members[m.id], own) && m.isIrreplaceable(s) {
+			} else if plan.blocked != "" && !acceptsUncoveredPause(s.Members[m.id], own) && m.isIrreplaceable(s) {
 				plan.blocked += "; " + snapshotConsentHint(s.Members[m.id])
 			}
 		default:
 			delays.Reset()
 		}
 		m.snapshotWait.Store(plan.blocked)
-		if err != nil && !control.Refused(err) && ctx.Err() == nil {
+		if err != nil && !control.OnlyRefusals(err) && ctx.Err() == nil {
 			m.snapshotWait.Store(err.Error())
 			m.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, "+
 				"or needs a manual restore", logkey.Err, err)
@@ -70,40 +70,40 @@ func (m *Coordinator) takeSnapshots(ctx context.Context) {
 
 func (m *Coordinator) takeSnapshot(ctx context.Context, plan snapshotPlan) error {
 	m.snapshotWait.Store("")
-	if plan.skipTurn {
+	if plan.skipLock {
 		return m.backups.WriteSnapshot(ctx)
 	}
-	return m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, plan) })
+	return m.withSnapshotLock(ctx, false, func(t *snapshotLock) error { return t.snapshot(ctx, plan) })
 }
 
 // SnapshotReason returns why this member's local chain snapshot is delayed, or "".
 func (m *Coordinator) SnapshotReason() string { return m.snapshotWait.Load() }
 
-// turn is this member's exclusive, expiring right to halt its node.
-type turn struct {
+// snapshotLock is this member's exclusive, expiring right to halt its node.
+type snapshotLock struct {
 	*Coordinator
 	proposing chan struct{} // a lock that orders proposals; a mutex would stall simulated time in tests
 	halted    bool
 }
 
-// inTurn takes a turn and renews it until work returns. If ctx is canceled, the next manager process finishes the turn.
-func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
+// withSnapshotLock takes a turn and renews it until work returns. If ctx is canceled, the next manager process finishes the turn.
+func (m *Coordinator) withSnapshotLock(ctx context.Context, halted bool, work func(*snapshotLock) error) error {
 	select {
 	case m.turnLock <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	defer func() { <-m.turnLock }()
-	t := &turn{Coordinator: m, proposing: make(chan struct{}, 1)}
+	t := &snapshotLock{Coordinator: m, proposing: make(chan struct{}, 1)}
 	if err := t.setHalted(ctx, halted); err != nil {
 		return err
 	}
 	working, done := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		for control.Sleep(working, turnRenewInterval) {
+		for control.Sleep(working, lockRenewInterval) {
 			t.proposing <- struct{}{}
-			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a snapshot in progress cannot be aborted
+			_ = t.propose(ctx, fsm.SetSnapshotPause{Long: t.halted}) // a snapshot in progress cannot be aborted
 			<-t.proposing
 		}
 	})
@@ -111,27 +111,27 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 	done()
 	renewing.Wait()
 	if ctx.Err() == nil {
-		_ = t.propose(ctx, fsm.SetStandstill{End: true}) // if this fails, the turn expires
+		_ = t.propose(ctx, fsm.SetSnapshotPause{End: true}) // if this fails, the turn expires
 	}
 	return err
 }
 
-func (t *turn) propose(ctx context.Context, c fsm.SetStandstill) error {
+func (t *snapshotLock) propose(ctx context.Context, c fsm.SetSnapshotPause) error {
 	if s, _ := t.cluster.View(); s.Unconfirmed(t.id) {
 		return nil
 	}
 	return control.Propose(ctx, t.cluster, c, "")
 }
 
-func (t *turn) setHalted(ctx context.Context, halted bool) error {
+func (t *snapshotLock) setHalted(ctx context.Context, halted bool) error {
 	t.proposing <- struct{}{}
 	defer func() { <-t.proposing }()
 	t.halted = halted
-	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
+	return t.propose(ctx, fsm.SetSnapshotPause{Long: halted})
 }
 
 // snapshot writes a local chain snapshot. If plan.handoff is set, that member produces meanwhile.
-func (t *turn) snapshot(ctx context.Context, plan snapshotPlan) error {
+func (t *snapshotLock) snapshot(ctx context.Context, plan snapshotPlan) error {
 	deputy := plan.handoff
 	// A lone node has nobody to hand over to.
 	slow := t.backups.LocalSnapshots().Takes >= briefSnapshotLimit && !plan.onlyNode
@@ -164,7 +164,7 @@ func (t *turn) snapshot(ctx context.Context, plan snapshotPlan) error {
 
 // takeBack returns production to this member, since an operator may have chosen it as the holder. It does nothing if
 // the lease has moved since epoch, or a backup needs this member as a standby.
-func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
+func (t *snapshotLock) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 }
 
 // handOver moves production between two windows, and waits for the outcome.
-func (t *turn) handOver(ctx context.Context, to string) error {
+func (t *snapshotLock) handOver(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	t.log.Info("moving production for a chain snapshot", logkey.Peer, to)

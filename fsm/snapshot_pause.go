@@ -7,76 +7,76 @@ package fsm
 // renews it, and is not granted while an operation needs the nodes. This file has the rules of that lock. The decision
 // when to take a snapshot is made in package operations.
 
-// standstillTTL is how long the lock lasts unless it is renewed, in ms. It limits how long a dead member blocks others.
-const standstillTTL = 15_000
+// snapshotPauseTTL is how long the lock lasts unless it is renewed, in ms. It limits how long a dead member blocks others.
+const snapshotPauseTTL = 15_000
 
-// Standstill is the permission for one member to pause its node for a local chain snapshot. The state keeps the last
+// SnapshotPause is the permission for one member to pause its node for a local chain snapshot. The state keeps the last
 // one after it has ended. Since version 7.
-type Standstill struct {
+type SnapshotPause struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it expires, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the pause is so long that the member must not get the lease
+	Long   bool   `json:"halted,omitempty"` // the pause is so long that the member must not get the lease
 	Ended  bool   `json:"ended,omitempty"`  // the member has released the lock
 }
 
 // Active reports whether the permission is in effect at the given time, in Unix ms.
-func (p Standstill) Active(at int64) bool {
+func (p SnapshotPause) Active(at int64) bool {
 	if p.Ended || at >= p.Until {
 		return false
 	}
 	// A proposer whose clock was far ahead would otherwise keep the lock until the other clocks catch up.
 	remaining := p.Until - at
-	return remaining <= 2*standstillTTL
+	return remaining <= 2*snapshotPauseTTL
 }
 
 // heldBy reports whether the member has the permission at the given time.
-func (p Standstill) heldBy(member string, at int64) bool {
+func (p SnapshotPause) heldBy(member string, at int64) bool {
 	return p.Member == member && p.Active(at)
 }
 
-// SetStandstill acquires, renews or releases the snapshot lock for the member that proposes it. Since version 7.
-type SetStandstill struct {
-	Halted bool `json:"halted,omitempty"` // the new value of Standstill.Halted
-	End    bool `json:"end,omitempty"`    // release the lock
+// SetSnapshotPause acquires, renews or releases the snapshot lock for the member that proposes it. Since version 7.
+type SetSnapshotPause struct {
+	Long bool `json:"halted,omitempty"` // the new value of Standstill.Halted
+	End  bool `json:"end,omitempty"`    // release the lock
 }
 
 // Kind implements Command.
-func (SetStandstill) Kind() string { return "standstill.set" }
+func (SetSnapshotPause) Kind() string { return "standstill.set" }
 
-func (c SetStandstill) apply(s *State, e Entry) error {
+func (c SetSnapshotPause) apply(s *State, e Entry) error {
 	if c.End {
 		return s.endSnapshotPause(e.By, e.At)
 	}
 
-	pause := s.Standstill
+	pause := s.SnapshotPause
 	isRenewal := pause.heldBy(e.By, e.At)
 	if !isRenewal {
-		if err := s.MayStandStill(e.By, e.At); err != nil {
+		if err := s.CheckSnapshotPause(e.By, e.At); err != nil {
 			return err
 		}
-		pause = Standstill{Member: e.By, Since: e.At}
+		pause = SnapshotPause{Member: e.By, Since: e.At}
 	}
 
 	// A producing node would miss its slots during a long pause, so the member must hand off the lease first.
-	beginsLongPause := c.Halted && !pause.Halted
+	beginsLongPause := c.Long && !pause.Long
 	if beginsLongPause && s.holdsLeaseOrIsInHandoff(e.By) {
 		return ErrHolds.with("%q", e.By)
 	}
 
-	pause.Until = e.At + standstillTTL
-	pause.Halted = c.Halted
-	s.Standstill = pause
+	pause.Until = e.At + snapshotPauseTTL
+	pause.Long = c.Long
+	s.SnapshotPause = pause
 	return nil
 }
 
 // endSnapshotPause releases a member's lock. It may already have expired, as long as no other member has taken it.
 func (s *State) endSnapshotPause(member string, at int64) error {
-	pause := s.Standstill
+	pause := s.SnapshotPause
 	if pause.Member != member {
 		return ErrEnded.with("it is not the turn of %q", member)
 	}
-	s.Standstill = Standstill{Member: member, Since: pause.Since, Until: at, Ended: true}
+	s.SnapshotPause = SnapshotPause{Member: member, Since: pause.Since, Until: at, Ended: true}
 	return nil
 }
 
@@ -89,25 +89,25 @@ func (s *State) holdsLeaseOrIsInHandoff(member string) bool {
 	return inHandoff
 }
 
-// StandsStill reports whether a member's node may be stopped or paused on purpose at the given time: by an operation,
+// IsStoppedOrPaused reports whether a member's node may be stopped or paused on purpose at the given time: by an operation,
 // or for a local chain snapshot.
-func (s *State) StandsStill(member string, at int64) bool {
-	if _, stopped := s.Working(member); stopped {
+func (s *State) IsStoppedOrPaused(member string, at int64) bool {
+	if _, stopped := s.OperationStopping(member); stopped {
 		return true
 	}
-	if _, paused := s.Halted(member); paused {
+	if _, paused := s.OperationPausing(member); paused {
 		return true
 	}
-	return s.Standstill.heldBy(member, at)
+	return s.SnapshotPause.heldBy(member, at)
 }
 
-// MayStandStill returns the reason why a member cannot acquire the snapshot lock at the given time, or nil if it can.
-func (s *State) MayStandStill(member string, at int64) error {
+// CheckSnapshotPause returns the reason why a member cannot acquire the snapshot lock at the given time, or nil if it can.
+func (s *State) CheckSnapshotPause(member string, at int64) error {
 	if m, ok := s.Members[member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", member)
 	}
-	if s.Standstill.Active(at) {
-		return busyError("%q is taking a chain snapshot", s.Standstill.Member)
+	if s.SnapshotPause.Active(at) {
+		return busyError("%q is taking a chain snapshot", s.SnapshotPause.Member)
 	}
 	for _, o := range s.RunningOperations() {
 		if o.needsNodes() && !s.backupWaitsForHandoff(o) {
@@ -146,7 +146,7 @@ func (o Operation) needsNodes() bool {
 		return false
 	case StepTrigger, StepPrepare, StepFetch:
 		// These steps leave the nodes running and may take days, so they block snapshots only once they are finished.
-		return step.Over()
+		return step.Finished()
 	default:
 		return true
 	}

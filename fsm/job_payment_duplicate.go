@@ -142,8 +142,8 @@ func (s *State) LastSuccess(j Job) int64 {
 	return at
 }
 
-// FiringTwin returns the twin whose firing may pay for what c would start; "" if there is none. c must wait for it.
-func (s *State) FiringTwin(j Job, c FireJob) string {
+// RunningDuplicate returns the twin whose firing may pay for what c would start; "" if there is none. c must wait for it.
+func (s *State) RunningDuplicate(j Job, c FireJob) string {
 	t := c.trigger(j)
 	countsFromSuccess := t.Kind == TriggerSchedule && j.Spec.When.After != 0
 	for _, twin := range s.twins(j, func(other Job) bool { return other.Firing != nil }) {
@@ -154,8 +154,8 @@ func (s *State) FiringTwin(j Job, c FireJob) string {
 	return ""
 }
 
-// PayingTwin returns a twin that still runs by itself, and has succeeded since j last did.
-func (s *State) PayingTwin(j Job) (Job, bool) {
+// PayingDuplicate returns a twin that still runs by itself, and has succeeded since j last did.
+func (s *State) PayingDuplicate(j Job) (Job, bool) {
 	twins := s.twins(j, func(other Job) bool {
 		return other.Succeeded > j.Succeeded && other.Spec.When != JobSchedule{} && !other.Disabled && !other.Orphaned()
 	})
@@ -208,7 +208,7 @@ func (s *State) checkTwins(j *Job, c FireJob) error {
 	if c.Skip != "" || s.VersionInUse() < paymentsSince {
 		return nil
 	}
-	if twin := s.FiringTwin(*j, c); twin != "" {
+	if twin := s.RunningDuplicate(*j, c); twin != "" {
 		return ErrJobStale.with("%q is making the same payment", twin)
 	}
 	if reason := s.AlreadyPaid(*j, c); reason != "" {

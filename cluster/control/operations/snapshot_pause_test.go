@@ -55,12 +55,12 @@ func TestPlanSnapshot(t *testing.T) {
 		{"not for outages", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.AcceptDowntime = true }, alone},
 		{"the only relay", "a", func(w *operationFixture, _ *own) { onlyRelay(w) }, unserved},
 		{"with an interval", "a", func(w *operationFixture, o *own) { onlyRelay(w); o.Chosen = true }, sole},
-		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, skipTurn: true}},
-		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, skipTurn: true}},
+		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, skipLock: true}},
+		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, skipLock: true}},
 		{"behind because of a backup's snapshot", "b", func(w *operationFixture, _ *own) {
 			behind(w, time.Hour, true)
 			onlyBehind(w)
-			steps := []fsm.Step{{Name: fsm.StepSnapshot, Parts: []fsm.Part{{Member: "b"}}}}
+			steps := []fsm.Step{{Name: fsm.StepSnapshot, Assignments: []fsm.Assignment{{Member: "b"}}}}
 			w.s.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindBackup, Outcome: fsm.Running, Steps: steps}}
 		}, wait},
 		{"after an outage", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true) }, wait},
@@ -81,7 +81,7 @@ func TestPlanSnapshot(t *testing.T) {
 }
 
 func (w *operationFixture) turnOf(id string, left time.Duration) *operationFixture {
-	w.s.Standstill = fsm.Standstill{Member: id, Halted: true, Until: w.at.Add(left).UnixMilli()}
+	w.s.SnapshotPause = fsm.SnapshotPause{Member: id, Long: true, Until: w.at.Add(left).UnixMilli()}
 	return w
 }
 
@@ -101,7 +101,7 @@ func TestAStopWaitsItsTurn(t *testing.T) {
 		"not for a turn that is over": {restart().turnOf("c", -time.Second), false},
 		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
 	} {
-		stop := decision{advance: &fsm.TurnOperation{Step: fsm.StepRestart, Members: []string{"b"}}}
+		stop := decision{advance: &fsm.StartNextStep{Step: fsm.StepRestart, Members: []string{"b"}}}
 		if d := serializeHalts(planInput{state: c.s, op: c.op, peers: c.peers, at: c.at},
 			stop); (d.advance == nil) != c.waits {
 			t.Errorf("%s: %+v", name, d)

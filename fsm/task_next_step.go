@@ -2,10 +2,10 @@ package fsm
 
 import "slices"
 
-// advanceTask starts the next step of a backup operation (see TurnOperation). The previous step must have succeeded;
+// advanceTask starts the next step of a backup operation (see StartNextStep). The previous step must have succeeded;
 // one member performs all steps. There is no rollback: a failed operation ends, and a plan retries it as a new
 // operation.
-func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
+func (s *State) advanceTask(o Operation, c StartNextStep, e Entry) error {
 	t, now := *o.Task, o.Current()
 	other, waits := s.taskBlocker(o)
 	switch {
@@ -30,7 +30,7 @@ func (s *State) advanceTask(o Operation, c TurnOperation, e Entry) error {
 		}
 		t.Member = id
 		step.Assignee = id
-		step.Parts = []Part{{Member: id, Incarnation: s.Members[id].Incarnation}}
+		step.Assignments = []Assignment{{Member: id, Incarnation: s.Members[id].Incarnation}}
 	}
 	if now.Name == StepValidate {
 		t.Why = c.Why

@@ -15,7 +15,7 @@ import (
 )
 
 // Only one node at a time may be halted (a "standstill"): for a stop, a backup or a local chain snapshot. Members take
-// turns. This file makes the decisions; standstill_member.go carries them out.
+// turns. This file makes the decisions; snapshot_pause_member.go carries them out.
 
 // serializeHalts delays a decision that would halt a second node, or move production while one is halted.
 func serializeHalts(in planInput, d decision) decision {
@@ -67,21 +67,21 @@ func (p *planView) chainCutoffReason(id string) string {
 
 // lastPartEnded returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
 func (p *planView) lastPartEnded() (at int64) {
-	for _, part := range p.step.Parts {
+	for _, part := range p.step.Assignments {
 		at = max(at, part.Ended)
 	}
 	return at
 }
 
-// hasSnapshotTurn reports whether it is a member's turn for a local chain snapshot.
-func (p *planView) hasSnapshotTurn(id string) bool {
-	return p.state.Standstill.Member == id && p.state.Standstill.Active(p.millis())
+// hasSnapshotLock reports whether it is a member's turn for a local chain snapshot.
+func (p *planView) hasSnapshotLock(id string) bool {
+	return p.state.SnapshotPause.Member == id && p.state.SnapshotPause.Active(p.millis())
 }
 
 // snapshotWaitReason describes a chain snapshot in progress that is not part of this operation; "" if there is none.
 func (p *planView) snapshotWaitReason() string {
 	for _, id := range p.state.MemberIDs() {
-		if o, halted := p.state.Halted(id); p.hasSnapshotTurn(id) || (halted && o.ID != p.op.ID) {
+		if o, halted := p.state.OperationPausing(id); p.hasSnapshotLock(id) || (halted && o.ID != p.op.ID) {
 			return fmt.Sprintf("waiting for %s to finish a chain snapshot", id)
 		}
 	}
@@ -92,13 +92,13 @@ func (p *planView) snapshotWaitReason() string {
 // snapshots.
 func (p *planView) snapshotWaitDeadline() int64 {
 	var ended int64
-	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
+	if t := p.state.SnapshotPause; t.Until <= p.millis()+time.Second.Milliseconds() { // a clock may be slightly ahead
 		ended = t.Until
 	}
 	for _, o := range p.state.Operations {
 		for _, step := range o.Steps {
-			if o.ID != p.op.ID && step.Name == fsm.StepSnapshot && len(step.Parts) > 0 {
-				ended = max(ended, min(step.Parts[0].Ended, o.Deadline))
+			if o.ID != p.op.ID && step.Name == fsm.StepSnapshot && len(step.Assignments) > 0 {
+				ended = max(ended, min(step.Assignments[0].Ended, o.Deadline))
 			}
 		}
 	}
@@ -141,8 +141,8 @@ const (
 	snapshotStartDelay = time.Minute
 	// briefSnapshotLimit is the duration below which a snapshot needs no finalizer key switch and leaves the member fit.
 	briefSnapshotLimit = time.Second
-	// turnGap staggers the members' attempts to take the next turn.
-	turnGap = 2 * time.Second
+	// lockAttemptGap staggers the members' attempts to take the next turn.
+	lockAttemptGap = 2 * time.Second
 	// clockTurnLength is the length of a turn when turns follow the clock because the raft log cannot record them.
 	clockTurnLength = 20 * time.Second
 	// maxHeadAgeSlots is the maximum head age of a node that is following a live chain.
@@ -155,7 +155,7 @@ const (
 // snapshotPlan is a member's decision about a local chain snapshot.
 type snapshotPlan struct {
 	now      bool
-	skipTurn bool   // the node is far behind, so it needs no turn
+	skipLock bool   // the node is far behind, so it needs no turn
 	onlyNode bool   // the cluster's only node halts, with the operator's consent
 	handoff  string // the member that must take over first
 	blocked  string // why it is waiting, unless it is just waiting its turn
@@ -167,16 +167,16 @@ func snapshotDue(own Snapshots, now time.Time) bool {
 	return own.Every > 0 && possible && now.Sub(own.Newest) >= own.Every
 }
 
-// acceptsStandstill reports whether a member takes local chain snapshots even if no other member can cover for it.
+// acceptsUncoveredPause reports whether a member takes local chain snapshots even if no other member can cover for it.
 // Configuring an interval counts as consent only for a relay, which has no slots to miss.
-func acceptsStandstill(m fsm.Member, own Snapshots) bool {
+func acceptsUncoveredPause(m fsm.Member, own Snapshots) bool {
 	return own.AcceptDowntime || (own.Chosen && m.Relay)
 }
 
 // planSnapshot decides whether a member takes a snapshot now.
 func (p *planView) planSnapshot(id string, own Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshotLimit
-	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
+	p.snapshotConsent = acceptsUncoveredPause(p.state.Members[id], own)
 	// A lone node counts as producing even after releasing the lease, since it gets it right back.
 	produces := id == p.holder || (p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil)
 	switch {
@@ -185,15 +185,15 @@ func (p *planView) planSnapshot(id string, own Snapshots) snapshotPlan {
 	case p.isFarBehind(id) && p.nearHardFork(own.Takes):
 		return snapshotPlan{}
 	case p.isFarBehind(id):
-		return snapshotPlan{now: true, skipTurn: true}
+		return snapshotPlan{now: true, skipLock: true}
 	case p.state.OnlyNode() == id && p.snapshotConsent:
 		safeMoment := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
-		return snapshotPlan{now: safeMoment && p.mayTakeTurn(id, own), onlyNode: true}
+		return snapshotPlan{now: safeMoment && p.mayLockForSnapshot(id, own), onlyNode: true}
 	case !brief && p.voteLossReason(id) != "":
 		return snapshotPlan{blocked: p.voteLossReason(id)}
-	case !p.mayTakeTurn(id, own):
+	case !p.mayLockForSnapshot(id, own):
 		return snapshotPlan{}
-	case produces && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
+	case produces && p.untilOurSlot() >= 3*own.Takes+control.MoveFinalizerKeyTime:
 		return snapshotPlan{now: true}
 	case !brief && p.lastStandbyReason(id) != "":
 		return snapshotPlan{blocked: p.lastStandbyReason(id)}
@@ -205,7 +205,7 @@ func (p *planView) planSnapshot(id string, own Snapshots) snapshotPlan {
 		return snapshotPlan{}
 	}
 	fit := slices.DeleteFunc(p.standbys(id), func(deputy string) bool {
-		return p.peers[deputy].Report.Stability.Unproven || p.state.Homes[deputy].Trial.Failed
+		return p.peers[deputy].Report.Stability.NotYetStable || p.state.Homes[deputy].Trial.Failed
 	})
 	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil {
 		return snapshotPlan{blocked: "no other member can produce meanwhile"}
@@ -218,23 +218,23 @@ func (p *planView) planSnapshot(id string, own Snapshots) snapshotPlan {
 // than a snapshot.
 func (p *planView) isFarBehind(id string) bool {
 	r := p.peers[id].Report
-	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind
+	_, writesSnapshot := p.state.OperationPausing(id) // such a node also reports Working, and falls behind
 	if r.Node != "running" || !r.Working || id == p.holder || writesSnapshot {
 		return false
 	}
-	_, awaited := p.state.Working(id)
+	_, awaited := p.state.OperationStopping(id)
 	covered := p.best+syncingSlots >= p.slot() && !awaited
 	return r.Head.Slot+daySlots < p.slot() || (r.Head.Slot+syncingSlots < p.slot() && covered)
 }
 
-// mayTakeTurn reports whether a member's node is following the chain, and nothing else in the cluster has priority.
-func (p *planView) mayTakeTurn(id string, own Snapshots) bool {
+// mayLockForSnapshot reports whether a member's node is following the chain, and nothing else in the cluster has priority.
+func (p *planView) mayLockForSnapshot(id string, own Snapshots) bool {
 	r := p.peers[id].Report
 	followsChain := r.Fit && r.Head.Slot+maxHeadAgeSlots >= p.slot()
 	if !followsChain || p.awaitedRelay(id) != "" {
 		return false
 	}
-	return p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
+	return p.state.CheckSnapshotPause(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
 // isNext reports whether the members ahead of this one have had a chance to take a turn. Turns rotate, so that no
@@ -242,12 +242,12 @@ func (p *planView) mayTakeTurn(id string, own Snapshots) bool {
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
 	own := slices.Index(ids, id)
-	last := p.state.Standstill
+	last := p.state.SnapshotPause
 	if p.state.Unconfirmed(id) {
 		return int(p.at.UnixNano()/int64(min(clockTurnLength, every))%int64(len(ids))) == own
 	}
 	membersAhead := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)
-	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(membersAhead+1)*turnGap
+	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(membersAhead+1)*lockAttemptGap
 }
 
 // untilOurSlot returns the time until our next slot. If we are not in the schedule, that is at least a round.

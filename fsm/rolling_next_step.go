@@ -50,11 +50,11 @@ func disruptive(kind, step string) bool {
 	return true
 }
 
-// TurnOperation advances a rolling operation to its next step. Accepted iff Number is the current step's number, Step
+// StartNextStep advances a rolling operation to its next step. Accepted iff Number is the current step's number, Step
 // may follow it, and the current step is over or past its deadline. A failed or late step can only be followed by the
 // rollback. A step that stops a node is refused for the holder of the open lease and during a handoff. The first
 // disruptive step is refused while another disruptive operation runs. Since version 3.
-type TurnOperation struct {
+type StartNextStep struct {
 	ID       uint64   `json:"id"`
 	Number   int      `json:"number"`
 	Step     string   `json:"step"`
@@ -65,9 +65,9 @@ type TurnOperation struct {
 	Why string `json:"why,omitempty"`
 }
 
-func (TurnOperation) Kind() string { return "operation.turn" }
+func (StartNextStep) Kind() string { return "operation.turn" }
 
-func (c TurnOperation) clipped() Command {
+func (c StartNextStep) clipped() Command {
 	c.Fault, c.Why = clip(c.Fault), clip(c.Why)
 	return c
 }
@@ -82,13 +82,13 @@ func (s *State) operationAtStep(id uint64, number int) (Operation, error) {
 		return o, ErrStep.with("%s %d is not a rolling operation", o.Kind, id)
 	case o.Outcome != Running:
 		return o, ErrEnded.with("operation %d is %s", id, o.Outcome)
-	case number != 0 && number != o.Number():
-		return o, ErrStep.with("operation %d is at step %d, not %d", id, o.Number(), number)
+	case number != 0 && number != o.StepNumber():
+		return o, ErrStep.with("operation %d is at step %d, not %d", id, o.StepNumber(), number)
 	}
 	return o, nil
 }
 
-func (c TurnOperation) apply(s *State, e Entry) error {
+func (c StartNextStep) apply(s *State, e Entry) error {
 	if c.Number == 0 {
 		return ErrStep.with("the command must specify the step that it ends")
 	}
@@ -111,7 +111,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		step.Assignee = c.Members[0]
 	}
 	for _, id := range c.Members {
-		step.Parts = append(step.Parts, Part{Member: id, Incarnation: s.Members[id].Incarnation})
+		step.Assignments = append(step.Assignments, Assignment{Member: id, Incarnation: s.Members[id].Incarnation})
 	}
 	if o.Current().Name == StepValidate {
 		r.Before = s.desiredAndRunning(r.Members) // some may have reported only after the operation began
@@ -120,7 +120,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		r.Done = listWithout(r.Done, c.Members[0])
 	}
 	s.setDesired(o.Kind, o.ID, step, &r)
-	if c.Step == StepUndo && r.OnEvidence {
+	if c.Step == StepUndo && r.RefuseOnlyIfAtFault {
 		s.evaluateConfig(o, c.Members[0])
 	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) {
@@ -136,7 +136,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 	return nil
 }
 
-func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
+func (s *State) validateNextStep(o Operation, c StartNextStep, e Entry) error {
 	now := o.Current()
 	r := *o.Roll
 	fault := r.Fault + c.Fault
@@ -145,7 +145,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	switch {
 	case !slices.Contains(nextSteps[o.Kind][now.Name], c.Step):
 		return ErrStep.with("step %q cannot follow %q", c.Step, now.Name)
-	case !now.Over() && e.At <= o.Deadline:
+	case !now.Finished() && e.At <= o.Deadline:
 		return ErrStep.with("step %d, %q, has not finished", c.Number, now.Name)
 	case now.Name == StepQueued && waits:
 		return ErrBusy.with("%s %d, at step %q", other.Kind, other.ID, other.Current().Name)
@@ -169,7 +169,7 @@ func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	if err := r.checkStepOrder(now.Name, c.Step, fault); err != nil {
 		return err
 	}
-	if c.Step == StepTakeOver && (!r.TakeOver || len(s.Left(o)) > 0) {
+	if c.Step == StepTakeOver && (!r.TakeOver || len(s.RemainingMembers(o)) > 0) {
 		return ErrStep.with("no takeover was requested, or there are unfinished members")
 	}
 	return s.checkStepMembers(o, c)
@@ -207,7 +207,7 @@ func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 }
 
 // checkStepMembers refuses a step that its members cannot perform.
-func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
+func (s *State) checkStepMembers(o Operation, c StartNextStep) error {
 	r := o.Roll
 	traits := opstep.Of(c.Step)
 	switch {
@@ -215,7 +215,7 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
 	case len(c.Members) > 1 && traits.Halts:
 		return ErrStep.with("step %q takes one member at a time", c.Step)
-	case c.Step == StepStage && len(c.Members) != len(s.Left(o)):
+	case c.Step == StepStage && len(c.Members) != len(s.RemainingMembers(o)):
 		return ErrStep.with("step %q must include all remaining members", c.Step)
 	}
 	for _, other := range s.RunningOperations() {
@@ -225,9 +225,9 @@ func (s *State) checkStepMembers(o Operation, c TurnOperation) error {
 	}
 	for i, id := range c.Members {
 		m, ok := s.Members[id]
-		known := firstNonEmpty(s.Homes[id].Tag, s.Homes[id].Runs.Tag)
+		known := firstNonEmpty(s.Homes[id].Tag, s.Homes[id].Reported.Tag)
 		if o.Kind == KindRollout {
-			known = firstNonEmpty(s.Homes[id].Config, s.Homes[id].Runs.Config)
+			known = firstNonEmpty(s.Homes[id].Config, s.Homes[id].Reported.Config)
 		}
 		switch {
 		case !ok || !m.HasNode() || !slices.Contains(r.Members, id):
@@ -253,7 +253,7 @@ func (o Operation) checkUndo(id string) error {
 	switch {
 	case !slices.Contains(o.touchedMembers(), id):
 		return ErrStep.with("work on %q never started", id)
-	case o.Kind == KindUpgrade && firstNonEmpty(o.Roll.Before[id].Tag, o.Roll.Before[id].Runs.Tag) == "":
+	case o.Kind == KindUpgrade && firstNonEmpty(o.Roll.Before[id].Tag, o.Roll.Before[id].Reported.Tag) == "":
 		return ErrStep.with("the previous version of %q is unknown, so it cannot be rolled back", id)
 	case slices.Contains(o.Roll.Undone, id):
 		return ErrStep.with("%q was already rolled back", id)
@@ -267,7 +267,7 @@ func (o Operation) checkUndo(id string) error {
 func (o Operation) touchedMembers() []string {
 	var list []string
 	for _, step := range o.Steps {
-		for _, p := range step.Parts {
+		for _, p := range step.Assignments {
 			if stepStopsNodes(step.Name) && !slices.Contains(list, p.Member) {
 				list = append(list, p.Member)
 			}
