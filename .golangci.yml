@@ -24,7 +24,7 @@ linters:
       exclude-functions:
         - (io.Closer).Close
         - (*os.File).Close
-        - (*roundtable/internal/lib/fsutil.LockFile).Close
+        - (*roundtable/internal/fsutil.LockFile).Close
         - (net.Conn).Close
         - (net.Listener).Close
         - fmt.Fprintf
@@ -55,9 +55,9 @@ linters:
         - pattern: ^time\.Sleep$
           msg: no sleeps as synchronisation; wait for the event, or for a timer and the context
         - pattern: ^(unix|syscall)\.(Flock|Statfs|Fstatfs)$
-          msg: use internal/lib/fsutil
+          msg: use internal/fsutil
         - pattern: (^|\.)Pdeathsig$
-          msg: use internal/lib/child
+          msg: use internal/child
   exclusions:
     rules:
       # Lines have 120 columns in new packages, and at most 160 in those that were rewrapped.
@@ -76,8 +76,8 @@ linters:
       - path: (_test\.go|test/|clustertest/)
         text: time\.Sleep
       # The stand-in, the baseline and tests stay independent of the code that they check.
-      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/lib/(fsutil|child)/
-        text: use internal/lib/(fsutil|child)
+      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/(fsutil|child)/
+        text: use internal/(fsutil|child)
       - path: node/node_helpers_test\.go # a fake nodeos: it prints
         linters: [forbidigo]
       - text: exported method \w+\.Kind should have comment # the fsm.Command interface documents it

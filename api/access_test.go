@@ -15,7 +15,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 const accessTable = "testdata/access.txt"

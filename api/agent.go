@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/lib/accept"
+	"roundtable/internal/netutil"
 )
 
 // Limits of HAProxy's agent-check.
@@ -30,7 +30,7 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 	if !slices.Contains(healthChecks, role) {
 		return fmt.Errorf("api: agent-check: there is no health check %q", role)
 	}
-	l = accept.Retrying(l, s.cfg.Log)
+	l = netutil.RetryingListener(l, s.cfg.Log)
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()

@@ -3,10 +3,9 @@ package api
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/fsm"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 var backupMetrics metrics.Set
@@ -53,8 +52,8 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 		for _, name := range backupStates {
 			out.Value(metricBackups, float64(s.States[name]), s.Repository, s.Kind, string(name))
 		}
-		out.Value(metricBackupLast, format.Seconds(0, s.Newest.Ended), s.Repository, s.Kind)
-		out.Value(metricBackupVerified, format.Seconds(0, s.VerifiedAt), s.Repository, s.Kind)
+		out.Value(metricBackupLast, status.FormatSeconds(0, s.Newest.Ended), s.Repository, s.Kind)
+		out.Value(metricBackupVerified, status.FormatSeconds(0, s.VerifiedAt), s.Repository, s.Kind)
 		out.Value(metricBackupStored, float64(s.Stored), s.Repository, s.Kind)
 		for _, action := range []string{fsm.KindBackup, fsm.KindVerify} {
 			out.Flag(metricBackupPlanned, isPlanned(state, action, s.Repository, s.Kind), s.Repository, s.Kind, action)
@@ -65,13 +64,13 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 		out.Value(metricBackupBytes, float64(s.Newest.Of.Size), s.Repository, s.Kind, "size")
 		out.Value(metricBackupBytes, float64(s.Newest.Of.Data), s.Repository, s.Kind, "data")
 		out.Value(metricBackupBytes, float64(s.Newest.Of.Stored), s.Repository, s.Kind, "stored")
-		out.Value(metricBackupSeconds, format.Seconds(s.Newest.Created, s.Newest.Ended), s.Repository, s.Kind)
+		out.Value(metricBackupSeconds, status.FormatSeconds(s.Newest.Created, s.Newest.Ended), s.Repository, s.Kind)
 	}
 	for id, p := range state.Plans {
 		if !p.Disabled && p.Due != 0 {
-			out.Value(metricPlanDue, format.Seconds(0, p.Due), id, p.Name)
+			out.Value(metricPlanDue, status.FormatSeconds(0, p.Due), id, p.Name)
 		}
-		out.Value(metricPlanFired, format.Seconds(0, p.Fired), id, p.Name)
+		out.Value(metricPlanFired, status.FormatSeconds(0, p.Fired), id, p.Name)
 		out.Count(metricPlanFirings, p.Count, id, p.Name)
 		out.Count(metricPlanSkipped, p.Skipped, id, p.Name)
 		out.Flag(metricPlanFailing, !p.Disabled && status.PlanFailing(state, p), id, p.Name)

@@ -6,7 +6,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/lib/difference"
+	"roundtable/internal/difference"
 )
 
 // planSettings returns the settings in which a plan differs from the defaults. A request that omits one drops it.

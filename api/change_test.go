@@ -12,7 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // A repeat needs the same client, request and key; it gets the first response.

@@ -9,10 +9,10 @@ import (
 	"sync"
 
 	"roundtable/api/wire"
+	"roundtable/chain/nodeargs"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/difference"
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/difference"
+	"roundtable/internal/redact"
 )
 
 // overlayView returns the overlay (the config.ini lines shared by all nodes) as the client may see it. Its values and

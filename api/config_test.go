@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

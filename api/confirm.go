@@ -6,9 +6,9 @@ import (
 	"encoding/hex"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/lib/difference"
+	"roundtable/internal/clock"
+	"roundtable/internal/difference"
 )
 
 // A request that replaces a whole, such as the overlay, a plan or a job, drops every setting that it does not repeat.

@@ -12,8 +12,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 func newError(status int, code, message, hint string) *wire.Error {

@@ -14,8 +14,8 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 // Limits of event streams.

@@ -11,7 +11,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // Extension is what a feature adds to the API. Only Name is required. New refuses a name, route, alert code or metric

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // viaHeader marks a forwarded request (RFC 9110, 7.6.3), which is never forwarded again.

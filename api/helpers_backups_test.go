@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

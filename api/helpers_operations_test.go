@@ -9,7 +9,7 @@ import (
 
 	"roundtable/cluster"
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

@@ -20,7 +20,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/meter"
+	"roundtable/internal/metrics"
 )
 
 func TestMain(m *testing.M) {
@@ -169,13 +169,13 @@ func (w *world) Candidates() []control.Candidate {
 }
 
 func (w *world) Extensions() control.Extensions {
-	h := meter.NewHistogram(meter.Commits)
+	h := metrics.NewHistogram(metrics.CommitBuckets)
 	h.Observe(time.Millisecond)
 	return control.Extensions{Failed: 1, Seconds: h.Read()}
 }
 
 func (w *world) Metrics() cluster.Metrics {
-	apply := meter.NewHistogram(meter.Commits)
+	apply := metrics.NewHistogram(metrics.CommitBuckets)
 	apply.Observe(time.Millisecond)
 	apply.Observe(499 * time.Millisecond)
 	return cluster.Metrics{
@@ -225,7 +225,7 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 					Disks: []LocalDisk{{"/data", 10, 4}},
 				},
 				Gate: &LocalGate{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
-					SignSeconds: meter.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1},
+					SignSeconds: metrics.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1},
 						Count: 42, Sum: time.Second}},
 			}
 		},

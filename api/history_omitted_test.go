@@ -7,7 +7,6 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/feature/omitted"
 )
 
 func TestAListSaysWhatItLeavesOut(t *testing.T) {
@@ -15,7 +14,7 @@ func TestAListSaysWhatItLeavesOut(t *testing.T) {
 	srv := listen(t, w.server(t))
 	expect := func(path string, want wire.Omitted) {
 		t.Helper()
-		if got := omitted.Read(call(t, srv, http.MethodGet, path, "", nil).Header); got != want {
+		if got := wire.ReadOmitted(call(t, srv, http.MethodGet, path, "", nil).Header); got != want {
 			t.Errorf("%s: got %+v, want %+v", path, got, want)
 		}
 	}

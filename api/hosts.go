@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 )
 
 // otherMemberAtHost returns the id of another member that uses host, or "". A host that is shared by several members is
@@ -23,7 +23,7 @@ func otherMemberAtHost(host, member string, members map[string]fsm.Member) strin
 			owners = append(owners, id)
 		}
 	}
-	if netaddr.IsLoopback(host) || len(owners) != 1 || owners[0] == member {
+	if netutil.IsLoopback(host) || len(owners) != 1 || owners[0] == member {
 		return ""
 	}
 	return owners[0]
@@ -60,7 +60,7 @@ func (s *Server) checkSandboxHost(r *http.Request) error {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	if netaddr.IsLoopback(strings.Trim(host, "[]")) {
+	if netutil.IsLoopback(strings.Trim(host, "[]")) {
 		return nil
 	}
 	return s.crossOrigin(r, "a sandbox accepts only localhost and 127.0.0.1", "use http://127.0.0.1 and the port")

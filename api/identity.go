@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // roleOrder lists the client roles, except wire.Worker. Each includes the ones before it.

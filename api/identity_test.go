@@ -23,7 +23,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // authServer returns a server that requires credentials, and a token for each role.

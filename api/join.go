@@ -13,8 +13,8 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/lib/ask"
-	"roundtable/security"
+	"roundtable/internal/netutil"
+	"roundtable/internal/security"
 )
 
 // Authority is this member's access to the cluster's CA.
@@ -32,7 +32,7 @@ const joinAlarmInterval = 10 * time.Minute
 
 // forwardJoinLimits is each member's time. One that has the request may need proposeTimeout to commit it, which uses up
 // the invite.
-var forwardJoinLimits = ask.Limits{Each: 5 * time.Second, Connected: proposeTimeout + 2*time.Second}
+var forwardJoinLimits = netutil.AskLimits{Each: 5 * time.Second, Connected: proposeTimeout + 2*time.Second}
 
 var errNoTLS = conflict(wire.CodeJoinPlain, "this cluster has no CA, so no member can join it",
 	"a cluster without TLS is limited to one machine: create all its homes together with roundtable init")
@@ -209,7 +209,7 @@ func (s *Server) forwardJoin(r *Request, body wire.JoinRequest) (Response, error
 	others := slices.DeleteFunc(slices.Clone(state.MemberIDs()), func(id string) bool {
 		return id == s.cfg.Self || !peers[id].Alive
 	})
-	for ctx, id := range ask.InTurn(r.Context(), others, forwardJoinLimits) {
+	for ctx, id := range netutil.AskInTurn(r.Context(), others, forwardJoinLimits) {
 		var joined wire.Joined
 		err := AskMember(ctx, s.cfg.Client, state.Members[id].API, "/cluster/join", body, &joined)
 		if e, refused := errors.AsType[*wire.Error](err); err == nil || (refused && e.Code != wire.CodeJoinNoCA) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 func TestWhenAJoinCannotBeRepeated(t *testing.T) {

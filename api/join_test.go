@@ -17,7 +17,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // authority is a CertManager with a gossip key, and records alarms.

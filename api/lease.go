@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"roundtable/api/internal/format"
+	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
@@ -143,10 +143,10 @@ func (s *Server) postYield(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	v := wire.YieldedTo{Index: y.Index, From: y.From, FromAt: format.Slot(y.From)}
+	v := wire.YieldedTo{Index: y.Index, From: y.From, FromAt: status.FormatSlot(y.From)}
 	state := s.state()
 	if next, ok := y.From.Next(state.Round.Schedule, state.Cluster.Ours); ok {
-		v.NextAt = format.Slot(next)
+		v.NextAt = status.FormatSlot(next)
 	}
 	return Response{Body: v}, nil
 }

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"roundtable/api/wire"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // Rate limits (per second) and burst sizes for one client. An authenticated client is limited by its identity and an

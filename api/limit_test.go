@@ -16,7 +16,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 func TestRateLimitsArePerClientAndKind(t *testing.T) {

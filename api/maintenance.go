@@ -5,8 +5,8 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/cluster/hostloss"
 	"roundtable/fsm"
-	"roundtable/internal/feature/hostloss"
 )
 
 // Allowed length of a timed maintenance period.

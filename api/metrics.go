@@ -11,11 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"roundtable/api/alert"
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 // collector reads the metrics at scrape time from what other components publish, so that nothing is counted in two

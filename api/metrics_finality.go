@@ -5,7 +5,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 var (

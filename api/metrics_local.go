@@ -3,8 +3,7 @@ package api
 import (
 	"roundtable/api/status"
 	"roundtable/chain"
-	"roundtable/internal/lib/metrics"
-	"roundtable/meter"
+	"roundtable/internal/metrics"
 )
 
 // Local is the current state of this manager's node and gate.
@@ -49,8 +48,8 @@ type LocalGate struct {
 	Signatures  uint64
 	Refused     map[string]uint64 // by reason
 	Mismatches  uint64
-	SignSeconds meter.Distribution
-	WaitSeconds meter.Distribution // time that requests waited for a lease extension
+	SignSeconds metrics.Distribution
+	WaitSeconds metrics.Distribution // time that requests waited for a lease extension
 }
 
 func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {

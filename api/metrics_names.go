@@ -1,6 +1,6 @@
 package api
 
-import "roundtable/internal/lib/metrics"
+import "roundtable/internal/metrics"
 
 // Metric names, types and labels must never change, because our dashboards and alert rules, and those of operators,
 // depend on them. Help text should say what to do. docs/reference/metrics.md is generated from these declarations.

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api/status"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 // ObservedMetrics returns a collector for an unmanaged node. It uses the same metric names as a manager.

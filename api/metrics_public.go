@@ -1,9 +1,6 @@
 package api
 
-import (
-	"roundtable/internal/lib/metrics"
-	"roundtable/meter"
-)
+import "roundtable/internal/metrics"
 
 // PublicAPI is the state of this member's public API. Counts are since this manager started.
 type PublicAPI struct {
@@ -11,7 +8,7 @@ type PublicAPI struct {
 	Leaving     bool   // the API is closed for a planned stop of the node
 	Connections int64
 	Requests    map[string]uint64 // by outcome
-	Seconds     meter.Distribution
+	Seconds     metrics.Distribution
 }
 
 var (

@@ -3,11 +3,10 @@ package api
 import (
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 var (
@@ -43,7 +42,7 @@ func (c *slotCounters) collect(v *status.Snapshot, out metrics.Writer) {
 	out.Value(metricRecovered, float64(c.recovered))
 	behind := 0.0
 	if first, ok := v.UncountedSince(); ok {
-		behind = format.Seconds(first.UnixMilli(), v.Now.UnixMilli())
+		behind = status.FormatSeconds(first.UnixMilli(), v.Now.UnixMilli())
 	}
 	out.Value(metricUncounted, behind)
 }

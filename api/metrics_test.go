@@ -20,7 +20,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 func scrape(t testing.TB, srv *httptest.Server) string {

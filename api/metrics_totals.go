@@ -5,12 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/feature/opstep"
-	"roundtable/internal/lib/metrics"
+	"roundtable/internal/metrics"
 )
 
 // totals counts finished windows, finished operations and history events, which the state keeps only temporarily.
@@ -84,13 +82,13 @@ func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 				percent[o.Kind] = status.Operation(v.State, o, v.Now.UnixMilli()).Percent
 			}
 			if since := busySince(o); since != 0 {
-				age[o.Kind] = max(age[o.Kind], format.Seconds(since, v.Now.UnixMilli()))
+				age[o.Kind] = max(age[o.Kind], status.FormatSeconds(since, v.Now.UnixMilli()))
 			}
 		case o.Ended >= t.since:
 			seen[o.ID] = true
 			if !t.ended[o.ID] {
 				t.outcomes[[2]string{o.Kind, string(o.Outcome)}]++
-				t.seconds[o.Kind] += format.Seconds(o.Started, o.Ended)
+				t.seconds[o.Kind] += status.FormatSeconds(o.Started, o.Ended)
 			}
 		}
 	}
@@ -112,7 +110,7 @@ func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 // its turn, a block or a protocol feature, which can take weeks.
 func busySince(o fsm.Operation) int64 {
 	for i := len(o.Steps) - 1; i >= 0; i-- {
-		if !opstep.Of(o.Steps[i].Name).Waits {
+		if !fsm.TraitsOfStep(o.Steps[i].Name).Waits {
 			continue
 		}
 		if i+1 == len(o.Steps) {

@@ -21,7 +21,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // document loads and validates openapi.yaml.

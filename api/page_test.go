@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/web"
 	"roundtable/api/wire"
-	"roundtable/web"
 )
 
 // browse sends a request over TLS, like the page's script.

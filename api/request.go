@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/lib/duration"
+	"roundtable/internal/clock"
+	"roundtable/internal/textutil"
 )
 
 // Request is a request that has passed the access checks. Its context carries the client's name, which the history
@@ -81,7 +81,7 @@ func (r *Request) Wait() (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	wait, err := duration.Parse(text)
+	wait, err := textutil.ParseDuration(text)
 	if err != nil || wait <= 0 || wait > maxWait {
 		return 0, badInput("such as ?wait=30s", "wait must be a duration up to %s, not %.32q", maxWait, text)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

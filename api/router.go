@@ -19,7 +19,6 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster"
-	"roundtable/internal/feature/omitted"
 )
 
 func (s *Server) router() http.Handler {
@@ -121,7 +120,7 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 		if resp.Location != "" {
 			w.Header().Set("Location", resp.Location)
 		}
-		omitted.Write(w.Header(), resp.Omitted)
+		wire.WriteOmitted(w.Header(), resp.Omitted)
 		write(w, max(resp.Status, http.StatusOK), resp.Body)
 		return nil
 	}

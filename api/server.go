@@ -18,9 +18,9 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/lib/accept"
-	"roundtable/internal/lib/hint"
-	"roundtable/meter"
+	"roundtable/internal/hint"
+	"roundtable/internal/metrics"
+	"roundtable/internal/netutil"
 )
 
 // Limits of one request.
@@ -51,7 +51,7 @@ type Server struct {
 	limiters      limiters
 	connections   connections
 	streams       streams
-	refusals      meter.Tally
+	refusals      metrics.Tally
 	requests      requestCounters
 	transfers     resultCache[wire.LeaderMoved]
 	localRestores resultCache[uint64]
@@ -152,7 +152,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	evaluator.Go(func() { s.status.Run(evaluating) })
 	served := make(chan error, len(listeners))
 	for _, l := range listeners {
-		go func() { served <- srv.Serve(accept.Retrying(l, s.cfg.Log)) }()
+		go func() { served <- srv.Serve(netutil.RetryingListener(l, s.cfg.Log)) }()
 	}
 	var failed error
 	select {

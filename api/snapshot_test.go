@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
@@ -51,7 +51,7 @@ func TestWitnessFetchesSlotsFromTheHolder(t *testing.T) {
 	if r := s.status.Snapshot().Round(); r.Current == nil || r.Current.Slots != "............" {
 		t.Errorf("before the holder has answered: %+v", r.Current)
 	}
-	poll.Until(t, 10*time.Second, "the holder's marks", func() error {
+	kit.Await(t, 10*time.Second, "the holder's marks", func() error {
 		if w := s.status.Snapshot().Round().Current; w.Slots != holder.marks || w.Signed != 3 || w.Missed != 1 {
 			return fmt.Errorf("the current window is %+v", w)
 		}

@@ -9,7 +9,7 @@ import (
 	"os"
 	"syscall"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // ListenLocal listens on a manager's local socket. A client that can open it owns the manager's home, and so needs no

@@ -10,7 +10,7 @@ import (
 
 	"filippo.io/age"
 
-	"roundtable/internal/lib/shortlist"
+	"roundtable/internal/textutil"
 )
 
 // Errors of operations on a repository. They are wrapped, so use errors.Is.
@@ -81,7 +81,7 @@ func Damages(err error) (all []*Damage) {
 
 func abbreviate(names []string) string {
 	const shown = 3
-	text := shortlist.Join(names, shown)
+	text := textutil.ShortList(names, shown)
 	if len(names) >= maxDamage { // the rest was not counted
 		text += " at least"
 	}

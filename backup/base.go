@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"roundtable/internal/feature/basechoice"
+	"roundtable/fsm"
 )
 
 // base is an earlier backup that a new one may refer to. Only base.canReuse is safe for concurrent use.
@@ -147,8 +147,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 			others = append(others, b)
 		}
 	}
-	basechoice.Sort(others, func(b *base) basechoice.Candidate {
-		return basechoice.Candidate{SameKind: b.m.Meta.Kind == src.Meta.Kind, Own: b.local, Created: b.m.Meta.Created}
+	fsm.SortBackupBases(others, func(b *base) fsm.BackupBase {
+		return fsm.BackupBase{SameKind: b.m.Meta.Kind == src.Meta.Kind, Own: b.local, Created: b.m.Meta.Created}
 	})
 	for _, b := range others[:min(len(others), maxBasesUsed)] {
 		err := b.dropSparsePacks(ctx)

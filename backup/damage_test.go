@@ -12,7 +12,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 // tiny returns a folder whose backup has only small objects.
@@ -28,7 +28,7 @@ func tiny(t testing.TB) string {
 // TestEveryBitCounts flips bits at many positions in each object: no damaged object passes as intact.
 func TestEveryBitCounts(t *testing.T) {
 	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
-		random := rand.New(rand.NewPCG(seed.Get(t), 0))
+		random := rand.New(rand.NewPCG(kit.Seed(t), 0))
 		o.PackBytes = 8000
 		dir := tiny(t)
 		whole := &backuptest.Memory{}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // readBatch is how many bytes of a file are read at a time, unless a single segment is larger.

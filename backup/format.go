@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // formatVersion is the version that this release writes, and the newest that it reads.

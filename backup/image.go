@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // Image makes a point-in-time copy of the source, which Backup can read after writes to the source resume. The files in

@@ -7,13 +7,13 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // Opening a journal truncates it to its valid records, which would empty the target of a link.
 func TestAJournalThatIsASymbolicLinkIsRefused(t *testing.T) {
 	r := newRepository(nil, Options{Cache: t.TempDir()})
-	target := files.Write(t, filepath.Join(t.TempDir(), "other"), "not a journal")
+	target := kit.WriteFile(t, filepath.Join(t.TempDir(), "other"), "not a journal")
 	if err := os.Symlink(target, r.journalPath("b1")); err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestAJournalThatIsASymbolicLinkIsRefused(t *testing.T) {
 	j, _ := r.openJournal("b1")
 	j.add(packRef{Number: 1}, nil)
 	j.close()
-	if got := files.Read(t, target); got != "not a journal" {
+	if got := kit.ReadFile(t, target); got != "not a journal" {
 		t.Errorf("the link's target was changed to %q", got)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // expectNoGarbage fails if objects that no backup needs remain after a sweep.
@@ -264,7 +264,7 @@ func TestRestoreOntoANewDisk(t *testing.T) {
 	commitBackup(t, r, "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
 	for folder, want := range map[string]error{"lost+found": nil, "blocks": backup.ErrFolder} {
 		to := t.TempDir()
-		files.Mkdir(t, to, folder)
+		kit.Mkdir(t, to, folder)
 		if _, err := r.Restore(t.Context(), "one", to, nil); !errors.Is(err, want) {
 			t.Errorf("beside %s: got %v, want %v", folder, err, want)
 		}

@@ -5,8 +5,6 @@ import (
 	"path"
 	"strconv"
 	"strings"
-
-	"roundtable/internal/feature/testobject"
 )
 
 // Names and prefixes of objects. packs/ and tables/ have a subfolder for each backup, named after its ID.
@@ -22,7 +20,7 @@ const (
 
 	// CheckAt is the prefix that store.Check writes under. Objects left there because the store forbids deletion are
 	// not part of a repository.
-	CheckAt = testobject.Prefix
+	CheckAt = CheckObjectPrefix
 )
 
 func numberedName(prefix, id string, number uint32) string {

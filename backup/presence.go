@@ -5,7 +5,7 @@ import (
 	"errors"
 	"iter"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // errVanished means that an open repository has disappeared, whereas ErrNoRepository may mean that no backup was ever

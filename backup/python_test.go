@@ -11,8 +11,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/test/files"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // TestRestoreWithoutUs restores with docs/reference/restore.py, which is based only on the format's documentation.
@@ -73,7 +72,7 @@ func TestRestoreWithoutUs(t *testing.T) {
 		// Which segments share a pack depends on timing, so the second backup may have no use for one of them.
 		noticed := 0
 		for _, pack := range packs {
-			sound := files.Read(t, pack)
+			sound := kit.ReadFile(t, pack)
 			middle := len(sound) / 2
 			overwrite(t, pack, int64(middle), []byte{^sound[middle]})
 			to := filepath.Join(t.TempDir(), "to")
@@ -95,7 +94,7 @@ func TestRestoreWithoutUs(t *testing.T) {
 }
 
 func TestRestoreWithoutUsNamesAnAgeThatIsTooOld(t *testing.T) {
-	python := tools.Find(t, "python3", "python3")
+	python := kit.FindTool(t, "python3", "python3")
 	for _, c := range []struct {
 		version, key string
 		want         bool

@@ -7,7 +7,7 @@ import (
 
 	"filippo.io/age"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // A recipient that is added to an existing repository could restore nothing: neither the key check nor the packs that

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"roundtable/durable"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/durable"
+	"roundtable/internal/hint"
 )
 
 // Marker is the name of the file that marks a folder as restored or being restored. Settle removes it once the folder

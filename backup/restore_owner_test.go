@@ -8,7 +8,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 func TestARefusedRestoreLeavesNoFolder(t *testing.T) {

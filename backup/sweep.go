@@ -12,8 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/feature/testobject"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // defaultGrace is the default for Keep.Grace.
@@ -167,8 +166,8 @@ func (s *sweep) dropTestObjects(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		old := s.now.Sub(o.Modified) > testobject.AbandonedAfter // never true if the store's time is unknown
-		if old && testobject.Is(o.Name) {
+		old := s.now.Sub(o.Modified) > CheckObjectAbandonedAfter // never true if the store's time is unknown
+		if old && IsCheckObject(o.Name) {
 			names = append(names, o.Name)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
-	"roundtable/internal/feature/testobject"
 )
 
 func TestAFullStoreIsSwept(t *testing.T) {
@@ -44,10 +43,10 @@ func TestASweepDeletesOnlyOldTestObjects(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	s.SetNow(time.Now().Add(-2 * time.Hour))
-	s.Set(testobject.NewName(), []byte("a backup begins"))
+	s.Set(backup.NewCheckObjectName(), []byte("a backup begins"))
 	s.Set("check/format", []byte("of another repository"))
 	s.SetNow(time.Time{})
-	running := testobject.NewName()
+	running := backup.NewCheckObjectName()
 	s.Set(running, []byte("a backup begins"))
 	sweep(t, r, backup.Keep{})
 	want := []string{running, "check/format", "format"}

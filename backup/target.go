@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // target caches the file that one goroutine of a restore is writing. Segments of one file mostly arrive together.

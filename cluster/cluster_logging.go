@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // raftLogger passes raft's log lines to slog. For both raft and memberlist, info lines are logged as debug. Warnings

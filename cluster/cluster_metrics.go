@@ -10,8 +10,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/lib/redact"
-	"roundtable/meter"
+	"roundtable/internal/metrics"
+	"roundtable/internal/redact"
 )
 
 type (
@@ -38,20 +38,20 @@ type Metrics struct {
 	Heartbeat    time.Duration // raft's heartbeat timeout
 	Voters       []string      // ids, from this member's view of the configuration
 	Proposals    uint64
-	Refused      map[string]uint64  // proposals refused by the state machine, by rule
-	ForwardedOut uint64             // requests sent to a leader
-	ForwardedIn  uint64             // entries appended for other members
-	Apply        meter.Distribution // time from appending an entry on this member until it is applied
+	Refused      map[string]uint64    // proposals refused by the state machine, by rule
+	ForwardedOut uint64               // requests sent to a leader
+	ForwardedIn  uint64               // entries appended for other members
+	Apply        metrics.Distribution // time from appending an entry on this member until it is applied
 }
 
 type counters struct {
 	proposals, forwardedOut, forwardedIn atomic.Uint64
-	refused                              meter.Tally
-	apply                                *meter.Histogram
+	refused                              metrics.Tally
+	apply                                *metrics.Histogram
 }
 
 func (c *counters) begin() {
-	c.apply = meter.NewHistogram(meter.Commits)
+	c.apply = metrics.NewHistogram(metrics.CommitBuckets)
 	for _, r := range []*fsm.Refusal{fsm.ErrEpoch, fsm.ErrIncarnation, fsm.ErrReleased, fsm.ErrRange, fsm.ErrHolder} {
 		c.refused.Add(r.Rule, 0)
 	}

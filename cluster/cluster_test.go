@@ -13,10 +13,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/security"
-	"roundtable/test/poll"
+	"roundtable/internal/durable"
+	"roundtable/internal/security"
+	"roundtable/test/kit"
 )
 
 // memberlist's Shutdown does not wait for a running probe, which ends within a probe interval.
@@ -162,7 +162,7 @@ func (g *group) crash(id string) {
 
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	poll.True(t, 20*time.Second, what, ok)
+	kit.AwaitTrue(t, 20*time.Second, what, ok)
 }
 
 func (g *group) waitVoters(n int) {

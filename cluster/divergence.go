@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // Raft assumes that disks never lose data. If hosts are restored from VM snapshots, they can commit a second history,

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 )
 
 // ErrDiverged means that the cluster has continued with a history that contradicts this member's. The next Open sets

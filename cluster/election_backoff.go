@@ -3,9 +3,9 @@ package cluster
 import (
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
-	"roundtable/logkey"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 )
 
 // maxElectionFactor caps the election timeout's growth; the default cap is 2.4 s.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/logkey"
-	"roundtable/notify"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/notify"
 )
 
 // leaderState is the leadership as last reported by raft.

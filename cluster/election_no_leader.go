@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 const (

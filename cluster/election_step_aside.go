@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // A follower that is catching up may reach an old state in which the current leader was removed or had no vote. It then

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // Raft accepts no entries during a leadership transfer, so a hung transfer stops production. A transfer can hang in two

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/cluster/clustertest"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 const (

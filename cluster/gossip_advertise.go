@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // hostResolver looks up names and this machine's addresses; tests replace it.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
 )
 
 // join keeps trying to reach other managers: it contacts configured addresses where none is known, and known managers

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // Raft dials host names, but gossip announces one IP address. If that address is wrong, the member is "deaf": it takes

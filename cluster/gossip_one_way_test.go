@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/cluster/health"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // A host starts with a new address, and its name follows later.
@@ -33,13 +33,13 @@ func TestADeafMemberSaysSoAndAnnouncesItsNewAddress(t *testing.T) {
 		m3.Publish(health.Report{})
 		return g.members["m1"].Peers()["m3"].Report.DeafAt
 	}
-	poll.Equal(t, time.Minute, "the report of m3", deafAt, strings.Replace(cfg.GossipBind, "127.0.0.1", "127.0.0.2", 1))
+	kit.AwaitEqual(t, time.Minute, "the report of m3", deafAt, strings.Replace(cfg.GossipBind, "127.0.0.1", "127.0.0.2", 1))
 	if err := g.members["m1"].readyToLead(t.Context(), raft.Server{ID: "m3"}); err == nil || !strings.Contains(err.Error(), "no gossip") {
 		t.Errorf("got %v, want m3 to be refused as a leader", err)
 	}
 
 	address.Store("127.0.0.1")
-	poll.Equal(t, time.Minute, "the report of m3", deafAt, "")
+	kit.AwaitEqual(t, time.Minute, "the report of m3", deafAt, "")
 	if got := m3.GossipAddress(); got != cfg.GossipBind {
 		t.Errorf("m3 announces %s, want %s", got, cfg.GossipBind)
 	}

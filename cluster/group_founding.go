@@ -11,9 +11,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/netutil"
 )
 
 // A group is founded once, by a member with explicit permission (Config.Found). An empty raft folder is not enough: a
@@ -290,10 +290,10 @@ func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
 	own := []string{g.cfg.GossipAdvertise, g.address()}
 	expected := 0
 	for _, a := range g.cfg.Join {
-		if !netaddr.Contains(known, a) && !netaddr.Lookup(ctx, a).Contains(known, a) {
+		if !netutil.ContainsAddress(known, a) && !netutil.Lookup(ctx, a).Contains(known, a) {
 			unmatched = append(unmatched, a)
 		}
-		if !netaddr.Contains(own, a) {
+		if !netutil.ContainsAddress(own, a) {
 			expected++
 		}
 	}

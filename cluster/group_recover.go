@@ -14,8 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/durable"
 )
 
 var quiet = slog.New(slog.DiscardHandler)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
-	"roundtable/logkey"
+	"roundtable/internal/hint"
+	"roundtable/internal/logkey"
 )
 
 // A claim is a manager's statement in gossip that it is in a different group from ours. Anyone with the gossip key,

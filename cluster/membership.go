@@ -10,10 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/lib/netfault"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/netfault"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // A voter that lost its raft folder has forgotten the entries that it acknowledged and the votes that it cast; raft

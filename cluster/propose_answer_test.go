@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/feature/leaseanswer"
 )
 
 // knownLease returns the lease by which the holder would sign.
 func (w *leasedWorld) knownLease() fsm.Lease {
 	s, _ := w.members["m2"].View()
 	answer, _ := w.members["m2"].AnsweredLease()
-	return leaseanswer.Extend(s.Lease, answer)
+	return fsm.ExtendByLeaseAnswer(s.Lease, answer)
 }
 
 // setEntryVersion records every member with an entry version.

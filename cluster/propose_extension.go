@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 // Insist is like Propose, but for the holder's lease extension, which is idempotent [L15]. It resends the command as

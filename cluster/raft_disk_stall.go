@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
-	"roundtable/notify"
+	"roundtable/internal/clock"
+	"roundtable/internal/notify"
 )
 
 const (

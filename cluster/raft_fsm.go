@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/fsm"
-	"roundtable/notify"
+	"roundtable/internal/notify"
 )
 
 // machine is raft's FSM: it applies entries to the immutable state and publishes each new one. Apply, Snapshot and Restore

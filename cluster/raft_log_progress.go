@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 )
 
 // Gossip shows only that a manager is running, not that it takes part in raft. So each member checks that its own log

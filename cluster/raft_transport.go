@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
 )
 
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.

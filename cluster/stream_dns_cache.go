@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/durable"
-	"roundtable/logkey"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 )
 
 const (

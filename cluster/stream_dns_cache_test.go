@@ -10,14 +10,14 @@ import (
 	"strings"
 	"testing"
 
-	testaddress "roundtable/test/loopback"
+	"roundtable/test/kit"
 )
 
 // reachedAs gives a member fixed ports, which others reach by a host name.
 func reachedAs(t *testing.T, cfg Config, host string) Config {
 	t.Helper()
 	for _, p := range []struct{ bind, advertise *string }{{&cfg.RaftBind, &cfg.RaftAdvertise}, {&cfg.GossipBind, &cfg.GossipAdvertise}} {
-		*p.bind = testaddress.Localhost(t)
+		*p.bind = kit.Localhost(t)
 		_, port, _ := net.SplitHostPort(*p.bind)
 		*p.advertise = net.JoinHostPort(host, port)
 	}

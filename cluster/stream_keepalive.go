@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 // Opening a stream takes three round trips, too slow for an election or a leadership transfer. Also, a vote request

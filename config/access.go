@@ -8,13 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/textlimit"
-	"roundtable/security"
-	"roundtable/textfile"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
+	"roundtable/internal/security"
+	"roundtable/internal/stuck"
+	"roundtable/internal/textfile"
 )
 
 // checkAccess checks that other users cannot modify the files that determine what the manager executes. Anyone who can
@@ -90,7 +89,7 @@ func (c *Config) isTolerated(o *security.OpenError) bool {
 func (c *Config) checkTemplate(found *problems) {
 	const key = "node.config_template"
 	text, err := textfile.Read(c.Node.ConfigTemplate)
-	if errors.Is(err, textlimit.ErrTooLarge) {
+	if errors.Is(err, textfile.ErrTooLarge) {
 		message, fix := hint.Split(err)
 		found.add(c, key, fix, "%s", message)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestOthersMayNotChangeWhatRuns: whoever may write these files runs programs as the manager's user.
@@ -35,10 +35,10 @@ pre_hook = "before-backup"
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := home(t, strings.Replace(named, "/bin/true", "PATH", 1))
-			files.WriteMode(t, filepath.Join(dir, "config.toml"), strings.Replace(named, "/bin/true", filepath.Join(dir, "nodeos"), 1), 0o644)
-			files.WriteMode(t, filepath.Join(dir, "nodeos.ini"), "max-clients = 9\n", 0o644)
+			kit.WriteFileMode(t, filepath.Join(dir, "config.toml"), strings.Replace(named, "/bin/true", filepath.Join(dir, "nodeos"), 1), 0o644)
+			kit.WriteFileMode(t, filepath.Join(dir, "nodeos.ini"), "max-clients = 9\n", 0o644)
 			for _, program := range []string{"nodeos", "before-upgrade", "before-backup"} {
-				files.WriteMode(t, filepath.Join(dir, program), script, 0o755)
+				kit.WriteFileMode(t, filepath.Join(dir, program), script, 0o755)
 			}
 			if err := os.Mkdir(filepath.Join(dir, "built"), 0o755); err != nil {
 				t.Fatal(err)
@@ -72,7 +72,7 @@ pre_hook = "before-backup"
 func TestHooksOfBackups(t *testing.T) {
 	dir := home(t, good+"[backup]\npost_hook = \"after-backup\"\n")
 	hook := filepath.Join(dir, "after-backup")
-	files.WriteMode(t, hook, "#!/bin/sh\n", 0o757)
+	kit.WriteFileMode(t, hook, "#!/bin/sh\n", 0o757)
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestHooksOfBackups(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	files.WriteMode(t, hook, "#!/bin/sh\n", 0o755)
+	kit.WriteFileMode(t, hook, "#!/bin/sh\n", 0o755)
 	if c.Missing() != nil || c.CheckProgram(hook) != nil || c.CheckProgram("") != nil {
 		t.Error(c.Missing(), c.CheckProgram(hook))
 	}
@@ -93,12 +93,12 @@ func TestTemplateWithAKey(t *testing.T) {
 	dir := home(t, good+"config_template = \"nodeos.ini\"\n")
 	file := filepath.Join(dir, "nodeos.ini")
 	const line = "signature-provider = PUB_BLS_x=KEY:PVT_BLS_secret\n"
-	files.WriteMode(t, file, line, 0o644)
+	kit.WriteFileMode(t, file, line, 0o644)
 	_, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if found := Problems(err); len(found) != 1 || found[0].Key != "node.config_template" || found[0].Hint != "chmod 600 "+file || strings.Contains(err.Error(), "secret") {
 		t.Errorf("%v", err)
 	}
-	files.WriteMode(t, file, line, 0o600)
+	kit.WriteFileMode(t, file, line, 0o600)
 	if _, err := Load(filepath.Join(dir, "config.toml"), nil, nil); err != nil {
 		t.Error(err)
 	}

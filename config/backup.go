@@ -16,11 +16,10 @@ import (
 	"filippo.io/age"
 
 	"roundtable/backup/store"
-	"roundtable/internal/feature/source"
-	"roundtable/internal/lib/fileaccess"
-	"roundtable/internal/lib/s3params"
-	"roundtable/internal/lib/stuck"
-	"roundtable/textfile"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/stuck"
+	"roundtable/internal/textfile"
+	"roundtable/node/source"
 )
 
 // Backup controls this node's backups, retention and restores. Command flags and API requests can override some keys.
@@ -279,7 +278,7 @@ func (c *Config) Missing() error {
 	}
 	for name, r := range b.Repositories {
 		at := repositoriesKey + "." + name + "."
-		if err := s3params.Check(r.URL); err != nil {
+		if err := store.CheckS3Parameters(r.URL); err != nil {
 			found.add(c, at+"url", "correct this parameter: the repository cannot be opened with it", "%v", err)
 		}
 		if r.EnvFile != "" && c.checkAnswers(&found, at+"env_file", r.EnvFile) {
@@ -346,7 +345,7 @@ func ReadKey(file string) (string, error) {
 	if err != nil {
 		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // the path may be a pasted key
 	}
-	if err := fileaccess.CheckPrivate(file, info); err != nil {
+	if err := fsutil.CheckPrivate(file, info); err != nil {
 		return "", err
 	}
 	text, err := stuck.Try(file, func() ([]byte, error) { return textfile.Read(file) })

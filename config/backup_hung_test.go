@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/stuck/stucktest"
+	"roundtable/internal/stuck"
+	"roundtable/internal/stuck/stucktest"
 )
 
 func TestABackupKeyOnAShareThatHangsIsOnlyMissing(t *testing.T) {

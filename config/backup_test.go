@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestBackup: the sections as an operator writes them.
@@ -40,8 +40,8 @@ keep_bytes = "1.5TB"
 snapshot = "snap.bin"
 genesis = "genesis.json"
 `)
-	files.WriteMode(t, filepath.Join(dir, "cloud.env"), "AWS_REGION=x\n", 0o600)
-	files.WriteMode(t, filepath.Join(dir, "backup.key"), id.String()+"\n", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "cloud.env"), "AWS_REGION=x\n", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "backup.key"), id.String()+"\n", 0o600)
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ genesis = "genesis.json"
 
 	// A change of one of them is one of the table, counts at once, and nothing of the first is changed by it.
 	before := c.Backup.Repositories["main"]
-	files.WriteMode(t, filepath.Join(dir, "backup.key"), id.String()+"\n", 0o640)
+	kit.WriteFileMode(t, filepath.Join(dir, "backup.key"), id.String()+"\n", 0o640)
 	if err := c.Missing(); err == nil {
 		t.Error("a loose key is taken")
 	} else {
@@ -95,7 +95,7 @@ genesis = "genesis.json"
 // TestSecretsOfRepositories: what is wrong is told without what is secret.
 func TestSecretsOfRepositories(t *testing.T) {
 	dir := home(t, good+"[backup.repositories.main]\nurl = \"s3:///prefix?access_key=hush\"\nencryption_key_file = \"k\"\n")
-	files.WriteMode(t, filepath.Join(dir, "k"), "AGE-SECRET-KEY-1HUSH", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "k"), "AGE-SECRET-KEY-1HUSH", 0o600)
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err == nil || len(Problems(err)) != 1 {
 		t.Fatal(err)
@@ -126,8 +126,8 @@ url = "file:///var/backups"
 env_file = "typo"
 encryption_key_file = "loose"
 `)
-	files.WriteMode(t, filepath.Join(dir, "typo"), "AWS_REGION=x\nAW_REGION=x\n", 0o600)
-	files.WriteMode(t, filepath.Join(dir, "loose"), "AWS_REGION=x\n", 0o644)
+	kit.WriteFileMode(t, filepath.Join(dir, "typo"), "AWS_REGION=x\nAW_REGION=x\n", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "loose"), "AWS_REGION=x\n", 0o644)
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatalf("it does not start: %v", err)
@@ -177,7 +177,7 @@ func TestMixedKeys(t *testing.T) {
 			section += "recipients = [\"" + strings.Join(c.recipients, `", "`) + "\"]\n"
 		}
 		dir := home(t, good+section)
-		files.WriteMode(t, filepath.Join(dir, "backup.key"), c.keys+"\n", 0o600)
+		kit.WriteFileMode(t, filepath.Join(dir, "backup.key"), c.keys+"\n", 0o600)
 		loaded, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -195,11 +195,11 @@ func TestMixedKeys(t *testing.T) {
 // TestReadKey: whoever reads a key refuses what others may read.
 func TestReadKey(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "key")
-	files.WriteMode(t, file, "secret", 0o600)
+	kit.WriteFileMode(t, file, "secret", 0o600)
 	if text, err := ReadKey(file); text != "secret" || err != nil {
 		t.Error(text, err)
 	}
-	files.WriteMode(t, file, "secret", 0o640)
+	kit.WriteFileMode(t, file, "secret", 0o640)
 	if text, err := ReadKey(file); text != "" || err == nil || !strings.Contains(err.Error(), "chmod 600") || strings.Contains(err.Error(), "secret") {
 		t.Error(text, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // Class determines when a changed key takes effect in a running manager.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestEveryKeyHasAClass, and each class the keys that a manager acts on: whoever adds a key decides when a change of it counts, and
@@ -112,7 +112,7 @@ func TestAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files.WriteMode(t, file, strings.Replace(good, "[cluster]", "priority = 1\nnofailover = true\n[cluster]", 1)+"crash_budget = 2\n", 0o644)
+	kit.WriteFileMode(t, file, strings.Replace(good, "[cluster]", "priority = 1\nnofailover = true\n[cluster]", 1)+"crash_budget = 2\n", 0o644)
 	again, err := c.Again()
 	if err != nil {
 		t.Fatal(err)

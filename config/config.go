@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/lib/netaddr"
-	"roundtable/internal/lib/urlmask"
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/netutil"
+	"roundtable/internal/redact"
 )
 
 // Config is one manager's configuration. The toml tags are the keys of config.toml, and the change tags are their
@@ -309,7 +309,7 @@ func (c *Config) fill() {
 	if len(c.Node.Producers) == 0 {
 		c.Node.Producers = slices.Clone(c.Cluster.Producers)
 	}
-	c.setPath(&c.Node.Path, userpath.Program(c.Manager.Home, c.Node.Path))
+	c.setPath(&c.Node.Path, fsutil.ProgramPath(c.Manager.Home, c.Node.Path))
 	resolve := c.resolve
 	resolve(&c.Node.DataDir, "node", "data")
 	resolve(&c.Node.ConfigDir, "node", "config")
@@ -407,7 +407,7 @@ func (c *Config) RaftAddr() string { return c.advertisedAddr(c.Manager.Raft) }
 func (c *Config) GossipAddr() string { return c.advertisedAddr(c.Manager.Gossip) }
 
 // P2PAddr returns the node's advertised p2p host:port.
-func (c *Config) P2PAddr() string { return c.advertisedAddr(netaddr.HostPort(c.Node.P2P)) }
+func (c *Config) P2PAddr() string { return c.advertisedAddr(netutil.HostPort(c.Node.P2P)) }
 
 // APIURL returns the advertised URL of this member's API.
 func (c *Config) APIURL() string {
@@ -429,7 +429,7 @@ func (c *Config) Hosts() []string {
 	list = append(list, c.TLS.Hosts...)
 	slices.Sort(list)
 	return slices.DeleteFunc(slices.Compact(list), func(h string) bool {
-		return netaddr.IsLoopback(h) || isUnspecified(h)
+		return netutil.IsLoopback(h) || isUnspecified(h)
 	})
 }
 
@@ -446,7 +446,7 @@ func hostOf(addr string) string {
 func (c *Config) LogValue() slog.Value {
 	signer := c.Signer.URL
 	if signer != "" {
-		signer = urlmask.Mask(signer)
+		signer = redact.URL(signer)
 	}
 	return slog.GroupValue(
 		slog.String("id", c.Manager.ID), slog.String("home", c.Manager.Home), slog.String("api", c.Manager.API),

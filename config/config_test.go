@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // good is a sandbox configuration that only wants its files; %s is appended.
@@ -42,8 +42,8 @@ func home(t testing.TB, text string) string {
 		t.Cleanup(func() { _ = os.RemoveAll(short) })
 		dir = short
 	}
-	files.WriteMode(t, filepath.Join(dir, "config.toml"), text, 0o644)
-	files.WriteMode(t, filepath.Join(dir, "keys"), "not read here", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "config.toml"), text, 0o644)
+	kit.WriteFileMode(t, filepath.Join(dir, "keys"), "not read here", 0o600)
 	return dir
 }
 
@@ -51,12 +51,12 @@ func home(t testing.TB, text string) string {
 func TestLoadDecodes(t *testing.T) {
 	file := filepath.Join(home(t, good), "config.toml")
 	for name, text := range map[string]string{"UTF-8 with a mark": "\xef\xbb\xbf" + good, "UTF-16": "\xff\xfe" + strings.Join(strings.Split(good, ""), "\x00") + "\x00"} {
-		files.WriteMode(t, file, text, 0o644)
+		kit.WriteFileMode(t, file, text, 0o644)
 		if c, err := Load(file, nil, nil); err != nil || c.Cluster.Producers[0] != "alice" {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	files.WriteMode(t, file, "a\x00b\x00", 0o644)
+	kit.WriteFileMode(t, file, "a\x00b\x00", 0o644)
 	if _, err := Load(file, nil, nil); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
 		t.Errorf("binary: %v", err)
 	}
@@ -110,7 +110,7 @@ hosts = ["bp.example.org", "127.0.0.1", "a.example.org"]
 		t.Fatal(err)
 	}
 	for _, f := range []string{"ca.pem", "cert.pem", "key.pem", "gossip.key"} {
-		files.WriteMode(t, filepath.Join(dir, "tls", f), "x", 0o600)
+		kit.WriteFileMode(t, filepath.Join(dir, "tls", f), "x", 0o600)
 	}
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
@@ -122,7 +122,7 @@ hosts = ["bp.example.org", "127.0.0.1", "a.example.org"]
 	if want := []string{"a.example.org", "bp.example.org"}; !slices.Equal(c.Hosts(), want) || !c.TLS.Renew || c.TLS.CAKey != filepath.Join(dir, "tls", "ca.key") {
 		t.Errorf("hosts %q, renew %v, the CA's key %s", c.Hosts(), c.TLS.Renew, c.TLS.CAKey)
 	}
-	files.WriteMode(t, filepath.Join(dir, "tls", "ca.key"), "x", 0o640)
+	kit.WriteFileMode(t, filepath.Join(dir, "tls", "ca.key"), "x", 0o640)
 	_, err = Load(filepath.Join(dir, "config.toml"), nil, nil)
 	wantProblem(t, err, "tls.ca_key", "others may read", "chmod 600")
 	_, err = Load(filepath.Join(dir, "config.toml"), nil, map[string]string{"tls.ca_key": "elsewhere"})
@@ -130,7 +130,7 @@ hosts = ["bp.example.org", "127.0.0.1", "a.example.org"]
 	if err := os.Remove(filepath.Join(dir, "tls", "ca.key")); err != nil {
 		t.Fatal(err)
 	}
-	files.WriteMode(t, filepath.Join(dir, "tls", "key.pem"), "x", 0o644)
+	kit.WriteFileMode(t, filepath.Join(dir, "tls", "key.pem"), "x", 0o644)
 	_, err = Load(filepath.Join(dir, "config.toml"), nil, nil)
 	wantProblem(t, err, "tls.key", "others may read", "chmod 600")
 }
@@ -297,13 +297,13 @@ func TestBadInput(t *testing.T) {
 	}
 	t.Run("loose key file", func(t *testing.T) {
 		dir := home(t, good)
-		files.WriteMode(t, filepath.Join(dir, "keys"), "x", 0o640)
+		kit.WriteFileMode(t, filepath.Join(dir, "keys"), "x", 0o640)
 		_, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		wantProblem(t, err, "signer.key_file", "others may read", "chmod 600")
 	})
 	t.Run("loose token file", func(t *testing.T) {
 		dir := home(t, good)
-		files.WriteMode(t, filepath.Join(dir, "token"), "x", 0o644)
+		kit.WriteFileMode(t, filepath.Join(dir, "token"), "x", 0o644)
 		_, err := Load(filepath.Join(dir, "config.toml"), nil, map[string]string{"upgrade.token_file": "token"})
 		wantProblem(t, err, "upgrade.token_file", "others may read", "chmod 600")
 	})
@@ -353,11 +353,11 @@ token_file = "token"
 folders = { "v1.2.3" = "/opt/nodeos-1.2.3", "v1.2.4" = "builds/1.2.4" }
 hook = "hooks/before"
 `)
-	files.WriteMode(t, filepath.Join(dir, "token"), "x", 0o600)
+	kit.WriteFileMode(t, filepath.Join(dir, "token"), "x", 0o600)
 	if err := os.Mkdir(filepath.Join(dir, "hooks"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	files.WriteMode(t, filepath.Join(dir, "hooks", "before"), "#!/bin/sh\n", 0o700)
+	kit.WriteFileMode(t, filepath.Join(dir, "hooks", "before"), "#!/bin/sh\n", 0o700)
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/kube"
+	"roundtable/internal/kube"
 )
 
 // Valid Kubernetes names: [namespace/]ConfigMap, and a ConfigMap key.

@@ -5,9 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/s3params"
-	"roundtable/internal/lib/userpath"
+	"roundtable/backup/store"
+	"roundtable/internal/fsutil"
 )
 
 // effectChecks are the checks behind Ineffective. Each applies to every role, so it tests for the role that it needs.
@@ -42,8 +41,8 @@ func (c *Config) checkReaderStore(found *problems) {
 	if !c.Manager.Reader {
 		return
 	}
-	c.checkReaderFolder(found, userpath.InsideByLinksOfDir)
-	if err := s3params.Check(c.Reader.Store); err != nil {
+	c.checkReaderFolder(found, fsutil.InsideByLinksOfDir)
+	if err := store.CheckS3Parameters(c.Reader.Store); err != nil {
 		found.add(c, "reader.store", "correct this parameter: the store cannot be opened with it", "%v", err)
 	}
 }
@@ -57,7 +56,7 @@ func (c *Config) checkRepositoryUse(found *problems) {
 	}
 	for _, name := range b.RepositoryNames() {
 		u, err := url.Parse(b.Repositories[name].URL)
-		if err == nil && u.Scheme == "file" && userpath.InsideByLinksOfDir(c.Node.DataDir, u.Path) {
+		if err == nil && u.Scheme == "file" && fsutil.InsideByLinksOfDir(c.Node.DataDir, u.Path) {
 			found.add(c, repositoriesKey+"."+name+".url", "keep backups in a folder of their own, best on another disk",
 				"is inside the node's data directory, so it would be lost together with the data")
 		}

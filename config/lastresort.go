@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/authority"
-	"roundtable/internal/antelope/chainname"
+	"roundtable/chain"
+	"roundtable/chain/authority"
 )
 
 // LastResort unregisters the producer when the chain shows that it has stopped producing. This needs neither a quorum
@@ -59,7 +59,7 @@ func (c *Config) checkLastResortPermission(found *problems) {
 	const key = "last_resort.permission"
 	producer, permission, _ := strings.Cut(c.LastResort.Permission, "@")
 	switch {
-	case !chainname.Valid(producer) || !chainname.Valid(permission):
+	case !chain.IsValidName(producer) || !chain.IsValidName(permission):
 		found.add(c, key, "for example: myproducer@unregprod", "must be PRODUCER@PERMISSION")
 	case authority.ControlsAccount(permission):
 		found.add(c, key, "create a permission with its own key, and link it to eosio::unregprod",

@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/urlmask"
+	"roundtable/internal/redact"
 )
 
 // Listing returns the effective settings, one per line, for a bug report. It omits URL credentials and parameters, and
@@ -45,8 +44,8 @@ func (c *Config) listingValue(f field) string {
 	case f.secret != secretFile && f.secret != secretInURL && f.secret != secretInCommand:
 	case c.isKnownPath(f.key, value), f.secret == secretInURL && relativeName.MatchString(value):
 		return strconv.Quote(value)
-	case f.secret == secretInURL && urlmask.Mask(value) != urlmask.Hidden:
-		return strconv.Quote(urlmask.Mask(value))
+	case f.secret == secretInURL && redact.URL(value) != redact.HiddenInURL:
+		return strconv.Quote(redact.URL(value))
 	}
 	return notShown
 }

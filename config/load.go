@@ -12,10 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/textlimit"
-	"roundtable/internal/lib/tomlfile"
-	"roundtable/internal/lib/userpath"
-	"roundtable/textfile"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/textfile"
+	"roundtable/internal/tomlfile"
 )
 
 // maxFileSize limits config.toml's size in bytes.
@@ -24,7 +23,7 @@ const maxFileSize = 1 << 20
 // Load reads a config.toml, applies environ (as from os.Environ) and then flags (such as "lease.slots": "6"), fills in
 // the defaults and validates the result. The error lists every problem found; see Problems.
 func Load(file string, environ []string, flags map[string]string) (*Config, error) {
-	if abs, err := userpath.Abs(file); err == nil {
+	if abs, err := fsutil.Abs(file); err == nil {
 		file = abs
 	}
 	info, err := os.Stat(file)
@@ -38,7 +37,7 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 		return nil, &Problem{File: file, Message: fmt.Sprintf("it is larger than %d MiB", maxFileSize>>20),
 			Hint: "check that this is the right file"}
 	}
-	text, err := textlimit.ReadFile(file)
+	text, err := textfile.ReadBytes(file)
 	if err != nil {
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
 	}

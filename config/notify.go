@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/fileaccess"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/textfile"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/netutil"
+	"roundtable/internal/textfile"
 )
 
 // Notify reports failovers and alerts. Only one of the members that have this section sends the messages, and another
@@ -120,7 +120,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFileSize:
 		return nil, fmt.Errorf("%s is not a file of at most %d KiB containing a URL", file, maxWebhookFileSize>>10)
 	}
-	if err := fileaccess.CheckPrivate(file, info); err != nil {
+	if err := fsutil.CheckPrivate(file, info); err != nil {
 		return nil, err
 	}
 	text, err := textfile.Read(file)
@@ -174,7 +174,7 @@ var privateName = regexp.MustCompile(`(?i)^[^.]*$|\.(svc|local|internal|home\.ar
 // isPrivateHost reports whether a host is this machine or in a private network.
 func isPrivateHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return netaddr.IsLoopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
+		return netutil.IsLoopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
 	}
-	return netaddr.IsLoopback(host) || privateName.MatchString(host)
+	return netutil.IsLoopback(host) || privateName.MatchString(host)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestReceivers: what is wrong with the files of [notify] is told with a hint and without the URL, and keeps no manager from starting.
@@ -36,8 +36,8 @@ func TestReceivers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := home(t, good)
-			files.WriteMode(t, filepath.Join(dir, "config.toml"), good+"[notify]\nwebhook_file = \"webhook\"\n"+tc.keys+"\n", 0o644)
-			files.WriteMode(t, filepath.Join(dir, "webhook"), tc.url+"\n", tc.mode)
+			kit.WriteFileMode(t, filepath.Join(dir, "config.toml"), good+"[notify]\nwebhook_file = \"webhook\"\n"+tc.keys+"\n", 0o644)
+			kit.WriteFileMode(t, filepath.Join(dir, "webhook"), tc.url+"\n", tc.mode)
 			c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 			if err != nil {
 				t.Fatal(err)
@@ -68,7 +68,7 @@ func TestExamples(t *testing.T) {
 	}
 	for _, e := range examples {
 		dir := home(t, good+"[notify]\nwebhook_file = \"webhook\"\nformat = \""+string(e[1])+"\"\n")
-		files.WriteMode(t, filepath.Join(dir, "webhook"), string(e[2]), 0o600)
+		kit.WriteFileMode(t, filepath.Join(dir, "webhook"), string(e[2]), 0o600)
 		c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		if err != nil {
 			t.Fatal(err)

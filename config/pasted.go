@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"roundtable/backup/store"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/tomlfile"
-	"roundtable/textfile"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/netutil"
+	"roundtable/internal/stuck"
+	"roundtable/internal/textfile"
+	"roundtable/internal/tomlfile"
 )
 
 // Values are often copied from web pages, with characters that nobody sees. Package textfile has the rule; this file
@@ -137,7 +137,7 @@ func (c *Config) checkPasted(found *problems) {
 
 // isMoreThanAnAddress is true for a whole line of a config.ini, for example.
 func isMoreThanAnAddress(address string) bool {
-	host, _, _ := netaddr.Split(address)
+	host, _, _ := netutil.SplitAddress(address)
 	return strings.ContainsAny(host, ` ="'`)
 }
 

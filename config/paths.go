@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/fsutil"
 )
 
 // strayPath is a relative path that stays where an earlier release found it.
 type strayPath struct {
 	key string // "" for an entry of a table
-	userpath.Found
+	fsutil.FoundPath
 }
 
 // fillHome makes manager.home absolute. In the file it is relative to the file's folder; in a variable or a flag, to
@@ -23,12 +23,12 @@ func (c *Config) fillHome() {
 	case *home == "":
 		*home = filepath.Dir(c.file)
 	case c.origin["manager.home"] == c.file:
-		c.setPath(home, userpath.InFileOrHere(filepath.Dir(c.file), *home, hasRunManager))
+		c.setPath(home, fsutil.PathInFileOrHere(filepath.Dir(c.file), *home, hasRunManager))
 	}
 	if *home == "" {
 		return
 	}
-	if abs, err := userpath.Abs(*home); err == nil {
+	if abs, err := fsutil.Abs(*home); err == nil {
 		*home = abs
 	}
 }
@@ -47,15 +47,15 @@ func (c *Config) resolve(setting *string, defaultPath ...string) {
 	if *setting == "" {
 		*setting = filepath.Join(defaultPath...)
 	}
-	c.setPath(setting, userpath.InFile(c.Manager.Home, *setting))
+	c.setPath(setting, fsutil.PathInFile(c.Manager.Home, *setting))
 }
 
-func (c *Config) setPath(setting *string, found userpath.Found) {
+func (c *Config) setPath(setting *string, found fsutil.FoundPath) {
 	*setting = found.Path
 	if found.Meant == "" {
 		return
 	}
-	stray := strayPath{Found: found}
+	stray := strayPath{FoundPath: found}
 	for _, f := range c.fields() {
 		if f.value.Addr().Interface() == any(setting) {
 			stray.key = f.key

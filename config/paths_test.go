@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/internal/lib/fsutil"
-	"roundtable/test/files"
+	"roundtable/internal/fsutil"
+	"roundtable/test/kit"
 )
 
 // filled parses a home's config.toml, and fills in its defaults.
@@ -42,8 +42,8 @@ func symlink(t *testing.T, target, name string) string {
 
 func TestNodePathIsRelativeToTheHome(t *testing.T) {
 	home, service := t.TempDir(), t.TempDir()
-	inHome := files.WriteMode(t, filepath.Join(home, "bin/nodeos"), "#!/bin/sh\n", 0o755)
-	files.WriteMode(t, filepath.Join(service, "bin/nodeos"), "#!/bin/sh\n", 0o755)
+	inHome := kit.WriteFileMode(t, filepath.Join(home, "bin/nodeos"), "#!/bin/sh\n", 0o755)
+	kit.WriteFileMode(t, filepath.Join(service, "bin/nodeos"), "#!/bin/sh\n", 0o755)
 	for name, c := range map[string]struct {
 		folder, path, want string
 		warnings           []string
@@ -66,7 +66,7 @@ func TestNodePathIsRelativeToTheHome(t *testing.T) {
 
 func TestARelativeHome(t *testing.T) {
 	folder, service := t.TempDir(), t.TempDir()
-	files.Mkdir(t, service, "in-use", "raft")
+	kit.Mkdir(t, service, "in-use", "raft")
 	t.Chdir(service)
 	for name, c := range map[string]struct {
 		text, variable, want string
@@ -86,12 +86,12 @@ func TestARelativeHome(t *testing.T) {
 
 func TestDataBesideALinkedHomeStaysInUse(t *testing.T) {
 	top := fsutil.Resolve(t.TempDir())
-	home := symlink(t, files.Mkdir(t, top, "disk", "home"), top+"/home")
+	home := symlink(t, kit.Mkdir(t, top, "disk", "home"), top+"/home")
 	const text = "node.data_dir = '../data'"
 	if got, want := filled(t, home, text).Node.DataDir, top+"/disk/data"; got != want {
 		t.Errorf("got %s for a new member, want %s", got, want)
 	}
-	want := files.Mkdir(t, top, "data")
+	want := kit.Mkdir(t, top, "data")
 	c := filled(t, home, text)
 	if c.Node.DataDir != want {
 		t.Errorf("got %s, want %s", c.Node.DataDir, want)
@@ -101,7 +101,7 @@ func TestDataBesideALinkedHomeStaysInUse(t *testing.T) {
 
 func TestPathsThatCannotWorkAreIneffective(t *testing.T) {
 	top := fsutil.Resolve(t.TempDir())
-	disk := files.Mkdir(t, top, "disk")
+	disk := kit.Mkdir(t, top, "disk")
 	home := symlink(t, disk, top+"/home")
 	for text, want := range map[string][]string{
 		repository:                      nil,

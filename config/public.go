@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode"
 
-	"roundtable/publicapi"
+	"roundtable/api/public"
 )
 
 // PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and
@@ -47,7 +47,7 @@ var defaultPublicAPI = PublicAPI{
 func (c *Config) checkPublicAPI(found *problems) {
 	p := c.PublicAPI
 	for _, path := range p.Paths {
-		if err := publicapi.CheckPath(path); err != nil {
+		if err := public.CheckPath(path); err != nil {
 			found.add(c, "public_api.paths", "write paths such as /v1/trace_api/get_block; paths that control the node are never served", "%v", err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestPublicAPI(t *testing.T) {
@@ -41,7 +41,7 @@ func TestPublicAPI(t *testing.T) {
 	}
 	for keys, want := range cases {
 		dir := home(t, good)
-		files.WriteMode(t, filepath.Join(dir, "config.toml"), good+"[public_api]\n"+keys+"\n", 0o644)
+		kit.WriteFileMode(t, filepath.Join(dir, "config.toml"), good+"[public_api]\n"+keys+"\n", 0o644)
 		_, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		if want == "" && err != nil || want != "" && (len(Problems(err)) != 1 || !strings.Contains(err.Error(), want) || Problems(err)[0].Hint == "") {
 			t.Errorf("%s: %v, want %q", keys, err, want)

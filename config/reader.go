@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"roundtable/backup/store"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/netutil"
 )
 
 // Reader configures a member with `manager.reader = true`. The section is optional.
@@ -178,7 +178,7 @@ func (c *Config) checkReaderAccess(found *problems) {
 		c.checkReadable(found, "reader.cert", r.Cert, false)
 		c.checkReadable(found, "reader.key", r.Key, true)
 	}
-	if host := hostOf(r.Listen); !r.TLS && r.Auth && !netaddr.IsLoopback(host) {
+	if host := hostOf(r.Listen); !r.TLS && r.Auth && !netutil.IsLoopback(host) {
 		found.add(c, "reader.tls", "listen on 127.0.0.1, or set reader.auth = false",
 			"tokens would cross the network unencrypted")
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // goodReader ends in its [node] section.
@@ -16,7 +16,7 @@ var goodReader = strings.Replace(good, "[manager]\n", "[manager]\nreader = true\
 
 func TestAReaderNeedsOneLine(t *testing.T) {
 	dir := home(t, goodReader)
-	files.WriteMode(t, filepath.Join(dir, "keys"), "", 0o666) // a signer would refuse this
+	kit.WriteFileMode(t, filepath.Join(dir, "keys"), "", 0o666) // a signer would refuse this
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/internal/lib/duration"
+	"roundtable/cluster/sharedconf"
+	"roundtable/internal/textutil"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/config.md anew")
@@ -178,7 +178,7 @@ func meanings(t *testing.T, said map[string]string, owner reflect.Type, f field)
 	if byDefault == "" {
 		byDefault = defaultWords(f)
 		if d, ok := f.value.Interface().(Duration); ok {
-			byDefault = strings.Replace(byDefault, d.String(), duration.Format(d.D()), 1)
+			byDefault = strings.Replace(byDefault, d.String(), textutil.FormatExactDuration(d.D()), 1)
 		}
 	}
 	return meaning, byDefault

@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestEncryptionKeyAsUsersSaveIt(t *testing.T) {
@@ -16,8 +16,8 @@ func TestEncryptionKeyAsUsersSaveIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for form, saved := range files.AsSaved("# the key\n" + key.String() + "\n") {
-		file := files.Write(t, filepath.Join(t.TempDir(), "key"), saved)
+	for form, saved := range kit.AsSaved("# the key\n" + key.String() + "\n") {
+		file := kit.WriteFile(t, filepath.Join(t.TempDir(), "key"), saved)
 		c := Default()
 		c.Backup.Repositories = map[string]Repository{"main": {EncryptionKeyFile: file}}
 		if err := c.Missing(); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // A new key is printed unless it has the tag "secret". This test makes its author decide.
@@ -33,7 +33,7 @@ func TestOnlyReviewedKeysArePrinted(t *testing.T) {
 			printed = append(printed, strings.Fields(line)[0])
 		}
 	}
-	if want := strings.Fields(files.Read(t, "testdata/printed-keys.txt")); !slices.Equal(printed, want) {
+	if want := strings.Fields(kit.ReadFile(t, "testdata/printed-keys.txt")); !slices.Equal(printed, want) {
 		t.Errorf("these keys are printed: %v\nwant those of testdata/printed-keys.txt", printed)
 	}
 }
@@ -64,7 +64,7 @@ func TestTheListingNamesFilesAndSources(t *testing.T) {
 	c.Manager.Home, c.Upgrade.TokenFile, c.Upgrade.Source = t.TempDir(), "token", "github.com/AntelopeIO/spring"
 	c.Bootstrap.Snapshot = "https://user:planted@example.org/latest.bin"
 	c.fill()
-	files.Write(t, c.Upgrade.TokenFile, "planted")
+	kit.WriteFile(t, c.Upgrade.TokenFile, "planted")
 	for _, want := range []string{c.Upgrade.TokenFile, c.TLS.Key, c.Upgrade.Source, "https://example.org/latest.bin"} {
 		if got := c.Listing(); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s in it", got, want)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/tomlfile"
+	"roundtable/internal/tomlfile"
 )
 
 // A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. All its

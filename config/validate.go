@@ -17,16 +17,16 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/antelope/authority"
-	"roundtable/internal/antelope/chainname"
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/internal/lib/fileaccess"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/internal/lib/redact"
+	"roundtable/chain"
+	"roundtable/chain/authority"
+	"roundtable/cluster/sharedconf"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
+	"roundtable/internal/redact"
+	"roundtable/internal/security"
 	"roundtable/node"
 	"roundtable/node/versions"
-	"roundtable/security"
 )
 
 // Limits imposed by the lease or the machine.
@@ -133,7 +133,7 @@ func (c *Config) checkManager(found *problems) {
 		f, _ := c.field(key)
 		list, _ := f.value.Interface().([]string)
 		for i, p := range list {
-			if !chainname.Valid(p) {
+			if !chain.IsValidName(p) {
 				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not a valid account name", p)
 			} else if slices.Contains(list[:i], p) {
 				found.add(c, key, "list each producer once", "%q is listed twice", p)
@@ -150,7 +150,7 @@ func (c *Config) checkManager(found *problems) {
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
 	if c.HasNode() {
-		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, netaddr.HostPort(c.Node.P2P)
+		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, netutil.HostPort(c.Node.P2P)
 		c.checkP2P(found)
 	}
 	if c.Manager.AgentCheck != "" {
@@ -181,7 +181,7 @@ func (c *Config) checkAddresses(found *problems) {
 		}
 		ports[port] = key
 		switch {
-		case netaddr.IsLoopback(host):
+		case netutil.IsLoopback(host):
 		case c.Sandbox:
 			found.add(c, key, "listen on 127.0.0.1, or remove sandbox = true and set up TLS",
 				"a sandbox has no TLS and stays on loopback")
@@ -345,7 +345,7 @@ func (c *Config) checkSigner(found *problems) {
 			found.add(c, "signer.url", "move the socket to a shorter path", "the socket's path has %d characters, the system's limit is %d", len(u.Path), maxSocketPath)
 		case u.Scheme == "unix" && strings.HasPrefix(u.Path, "/") && u.Host == "":
 		case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "":
-			if u.Scheme == "http" && !netaddr.IsLoopback(u.Hostname()) {
+			if u.Scheme == "http" && !netutil.IsLoopback(u.Hostname()) {
 				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody on the network path ask for signatures")
 			}
 		default:
@@ -377,7 +377,7 @@ func (c *Config) checkFinalizer(found *problems) {
 	switch {
 	case authority.ControlsAccount(f.Permission): // such a key on every host would invite theft
 		found.add(c, "finalizer.permission", "create a permission limited to actfinkey: see the manual, Finalizer keys", "%q has full control of the account", f.Permission)
-	case len(f.Permission) > 12 || !chainname.Valid(f.Permission):
+	case len(f.Permission) > 12 || !chain.IsValidName(f.Permission):
 		found.add(c, "finalizer.permission",
 			"write only the permission, without the account: 1 to 12 of the characters a-z, 1-5 and dot",
 			"%q is not a valid permission name", f.Permission)
@@ -472,7 +472,7 @@ func (c *Config) checkReadable(found *problems, key, file string, private bool) 
 	case !info.Mode().IsRegular():
 		found.add(c, key, "specify a regular file", "%s is not a file", file)
 	case private:
-		if err := fileaccess.CheckPrivate(file, info); err != nil {
+		if err := fsutil.CheckPrivate(file, info); err != nil {
 			message, fix := hint.Split(err)
 			found.add(c, key, fix, "%s", message)
 		}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 	"roundtable/node/tx"
 )
 

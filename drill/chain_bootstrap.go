@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/antelope/blskey"
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
+	"roundtable/node/finalizer"
 	"roundtable/node/tx"
 )
 
@@ -129,14 +129,14 @@ func (s *Sandbox) features(ctx context.Context) (first string, others []byte, er
 	return first, others, nil
 }
 
-// finalizer is an entry of a finalizer policy.
-type finalizer struct {
+// policyEntry is an entry of a finalizer policy.
+type policyEntry struct {
 	description string // nodeos treats it as a producer's name
-	key         blskey.Key
+	key         finalizer.KeyPair
 }
 
 // packPolicy packs a finalizer policy whose members have equal weight. Finality needs two thirds of the votes.
-func packPolicy(finalizers []finalizer) ([]byte, error) {
+func packPolicy(finalizers []policyEntry) ([]byte, error) {
 	var p tx.Packer
 	p.Uint64(uint64((2*len(finalizers) + 2) / 3))
 	p.Len(len(finalizers))
@@ -162,7 +162,7 @@ func (s *Sandbox) finalizers() []*Member {
 func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	actions := []tx.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {
-		data, err := packPolicy(append([]finalizer{{s.Producer, m.finalizer}}, s.others.finalizers...))
+		data, err := packPolicy(append([]policyEntry{{s.Producer, m.finalizer}}, s.others.finalizers...))
 		if err != nil {
 			return nil, err
 		}

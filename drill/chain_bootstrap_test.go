@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 )
 
@@ -119,7 +119,7 @@ func TestBootstrap(t *testing.T) {
 	}
 	// Each policy has the member's own key and the rest's two, of which two are enough.
 	for i, m := range s.Members {
-		want, err := packPolicy([]finalizer{{"mybp", m.finalizer}, s.others.finalizers[0], s.others.finalizers[1]})
+		want, err := packPolicy([]policyEntry{{"mybp", m.finalizer}, s.others.finalizers[0], s.others.finalizers[1]})
 		if err != nil || want[0] != 2 {
 			t.Fatal(want[0], err)
 		}

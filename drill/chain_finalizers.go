@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 	"roundtable/node"
 )
 

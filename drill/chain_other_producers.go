@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/blskey"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
+	"roundtable/node/finalizer"
 )
 
 // maxProducers is the maximum length of a schedule.
@@ -24,7 +24,7 @@ type otherProducers struct {
 	*Member
 	names         []string
 	key           *k1.PrivateKey // its producers' key, and the genesis key of a real chain
-	finalizers    []finalizer    // the keys that it votes with
+	finalizers    []policyEntry  // the keys that it votes with
 	activationKey *k1.PrivateKey // the key for our producer's activationPermission
 }
 
@@ -63,11 +63,11 @@ func (s *Sandbox) setUpOthers() error {
 		if i < n-1 {
 			r.names = append(r.names, name)
 		}
-		vote, err := blskey.Generate(rand.Reader)
+		vote, err := finalizer.GenerateKey(rand.Reader)
 		if err != nil {
 			return err
 		}
-		r.finalizers = append(r.finalizers, finalizer{name, vote})
+		r.finalizers = append(r.finalizers, policyEntry{name, vote})
 	}
 	if err := reservePorts(&r.http, &r.p2p); err != nil {
 		return err

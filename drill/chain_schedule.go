@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/drill/replay"
+	"roundtable/internal/clock"
 )
 
 // On a chain with several producers, a round is one pass through the schedule, and the gap is the part of the round

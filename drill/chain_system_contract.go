@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 	"roundtable/node/tx"
 )
 
@@ -99,7 +99,7 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 		{"election", s.election()},
 	}
 	for _, m := range s.finalizers() { // the first key that an account registers is its active one
-		steps = append(steps, step{"finalizer key of " + m.ID, registerFinalizer(finalizer{s.Producer, m.finalizer})})
+		steps = append(steps, step{"finalizer key of " + m.ID, registerFinalizer(policyEntry{s.Producer, m.finalizer})})
 	}
 	for _, f := range s.others.finalizers[:len(s.others.names)] {
 		steps = append(steps, step{"finalizer key of " + f.description, registerFinalizer(f)})
@@ -173,7 +173,7 @@ func registerProducer(s *batch, name tx.Name, key k1.PublicKey) *batch {
 	})
 }
 
-func registerFinalizer(f finalizer) *batch {
+func registerFinalizer(f policyEntry) *batch {
 	return new(batch).call(systemAccount, "regfinkey", tx.Name(f.description), func(p *tx.Packer) {
 		p.Name(tx.Name(f.description))
 		p.String(f.key.Public)

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 )
 

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/clock"
+	"roundtable/internal/proc"
 )
 
 // ErrNoTarget means that a fault found no process to hit, because an earlier fault had killed or frozen it.

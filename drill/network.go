@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 var errNoProxies = errors.New("drill: the sandbox has no network proxies (Options.Wire)")

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/lib/freeport"
+	"roundtable/internal/netutil"
 	"roundtable/manager"
-	"roundtable/manager/localnode"
+	"roundtable/node/local"
 )
 
 // Without the network proxies (Options.Wire), everything uses 127.0.0.1. With them, member i listens at 127.a.b.(10+i),
@@ -106,11 +106,11 @@ func (s *Sandbox) ScheduleFile() string { return filepath.Join(s.Dir, "schedule"
 func (m *Member) env(s *Sandbox) []string {
 	env := []string{
 		manager.EnvClock + "=" + m.clockFile(), manager.EnvStall + "=" + m.stallFile(),
-		manager.EnvHold + "=" + m.holdFile(), localnode.EnvDisk + "=" + m.spaceFile(),
+		manager.EnvHold + "=" + m.holdFile(), local.EnvDisk + "=" + m.spaceFile(),
 		"ROUNDTABLE_DEMO_CHAIN=true", // not in config.toml, where the older managers of an upgrade drill would refuse it
 	}
 	if !s.simulated() {
-		env = append(env, localnode.EnvLedger+"="+filepath.Join(m.Home, ledgerFile))
+		env = append(env, local.EnvLedger+"="+filepath.Join(m.Home, ledgerFile))
 	}
 	return append(env, s.opts.Env...)
 }
@@ -155,7 +155,7 @@ func addressesFree(members []*Member) bool {
 	for _, m := range members {
 		for _, host := range []string{m.host, m.proxyHost} {
 			for _, port := range []int{m.raft, m.gossip, m.p2p} {
-				if !freeport.CanListen("tcp", host, port) || !freeport.CanListen("udp", host, port) {
+				if !netutil.CanListen("tcp", host, port) || !netutil.CanListen("udp", host, port) {
 					return false
 				}
 			}

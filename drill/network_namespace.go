@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/child"
+	"roundtable/internal/proc"
 )
 
 // namespace is a network namespace. It has no name, so name collisions are impossible. It exists only while a process,

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/lib/accept"
+	"roundtable/internal/netutil"
 )
 
 const (
@@ -151,7 +151,7 @@ func (w *proxyNetwork) tcp(to *Member, p2p bool, front, back string) error {
 	if err != nil {
 		return fmt.Errorf("drill: proxy: %w", err)
 	}
-	l = accept.Retrying(l, nil)
+	l = netutil.RetryingListener(l, nil)
 	context.AfterFunc(w.ctx, func() { l.Close() })
 	w.wg.Go(func() {
 		for {

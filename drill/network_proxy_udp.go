@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 )
 
 // WriteMarkdown writes the table as Markdown: a row for each report, followed by the rows of its baselines.
@@ -34,7 +34,7 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 			fmt.Fprintf(&b, "\n%s: %s\n", r.Scenario, r.Note)
 		}
 		if r.verdict() == verdictNotJudged {
-			fmt.Fprintf(&b, "\n%s: %v\n", r.Scenario, excuse.ErrNotJudged)
+			fmt.Fprintf(&b, "\n%s: %v\n", r.Scenario, stall.ErrNotJudged)
 		}
 	}
 	if _, err := io.WriteString(w, b.String()); err != nil {

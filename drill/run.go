@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/drill/stall"
-	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/clock"
+	"roundtable/internal/hint"
+	"roundtable/node"
 )
 
 // Plan describes a drill.
@@ -60,7 +60,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	p.Parallel = max(1, min(p.Parallel, p.Runs))
 	p.Progress = &lockedWriter{w: cmp.Or[io.Writer](p.Progress, io.Discard)}
 	if p.Sandbox.Dir == "" {
-		if p.Sandbox.Dir, err = os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-"); err != nil {
+		if p.Sandbox.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
 			return Report{}, fmt.Errorf("drill: %w", err)
 		}
 	}

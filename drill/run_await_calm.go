@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
+	"roundtable/internal/clock"
 )
 
 // The missed-slot limits assume a steady state: the holder is not the raft leader [L14], and it has a fit standby and
@@ -85,7 +85,7 @@ func (d *drill) awaitSteadyMoment(
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	if waited := (excuse.Period{From: began, To: time.Now()}); !preventsSteady(d.stalls(), waited) {
+	if waited := (stall.Period{From: began, To: time.Now()}); !preventsSteady(d.stalls(), waited) {
 		return false, fmt.Errorf("the cluster did not become steady within %s, although this machine was quiet: %w",
 			waited.To.Sub(began).Round(time.Second), notSteady)
 	}
@@ -97,7 +97,7 @@ func (d *drill) awaitSteadyMoment(
 func (d *drill) awaitSteady(ctx context.Context) error {
 	for began := time.Now(); ; {
 		notSteady := d.checkSteadyNow(ctx)
-		waited := excuse.Period{From: began, To: time.Now()}
+		waited := stall.Period{From: began, To: time.Now()}
 		length := waited.To.Sub(began)
 		if notSteady == nil || length >= steadyTimeout ||
 			(length >= overloadedTimeout && overloaded(d.stalls(), waited)) {
@@ -111,21 +111,21 @@ func (d *drill) awaitSteady(ctx context.Context) error {
 
 // preventsSteady reports whether stalls explain why a cluster did not become steady: the machine was overloaded during
 // the wait, or one stall was long enough to change the holder or the leader.
-func preventsSteady(stalls []excuse.Stall, waited excuse.Period) bool {
-	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
+func preventsSteady(stalls []stall.Stall, waited stall.Period) bool {
+	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s stall.Stall) bool {
 		return s.To.After(waited.From) && s.To.Sub(s.From) >= steadyReserve
 	})
 }
 
-func overloaded(stalls []excuse.Stall, p excuse.Period) bool {
-	return excuse.TimeCoverage(p, stalls).Overloaded()
+func overloaded(stalls []stall.Stall, p stall.Period) bool {
+	return stall.TimeCoverage(p, stalls).Overloaded()
 }
 
-func (d *drill) stalls() []excuse.Stall {
+func (d *drill) stalls() []stall.Stall {
 	if d.machine == nil {
 		return nil
 	}
-	return excuse.Stalls(d.machine.Since(time.Time{}))
+	return d.machine.Since(time.Time{})
 }
 
 // recordLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
+	"roundtable/internal/clock"
 )
 
 func viewOf(holder, leader string, reserveMs int64) View {
@@ -78,23 +78,23 @@ func TestAFaultWaitsForRest(t *testing.T) {
 }
 
 func TestWhichStallsPreventRest(t *testing.T) {
-	waited := excuse.Period{From: slotTime(100), To: slotTime(190)}
-	stalled := func(slot uint64, length time.Duration) excuse.Stall {
-		return excuse.Stall{From: slotTime(slot), To: slotTime(slot).Add(length)}
+	waited := stall.Period{From: slotTime(100), To: slotTime(190)}
+	stalled := func(slot uint64, length time.Duration) stall.Stall {
+		return stall.Stall{From: slotTime(slot), To: slotTime(slot).Add(length)}
 	}
-	var many []excuse.Stall
+	var many []stall.Stall
 	for slot := uint64(100); slot < 190; slot += 3 {
 		many = append(many, stalled(slot, 300*time.Millisecond))
 	}
 	for name, c := range map[string]struct {
-		stalls []excuse.Stall
+		stalls []stall.Stall
 		want   bool
 	}{
 		"none":            {nil, false},
 		"a few short":     {many[:3], false},
 		"many short":      {many, true},
-		"one long":        {[]excuse.Stall{stalled(150, time.Second)}, true},
-		"before the wait": {[]excuse.Stall{stalled(90, 2*time.Second)}, false},
+		"one long":        {[]stall.Stall{stalled(150, time.Second)}, true},
+		"before the wait": {[]stall.Stall{stalled(90, 2*time.Second)}, false},
 	} {
 		if got := preventsSteady(c.stalls, waited); got != c.want {
 			t.Errorf("%s: %v", name, got)

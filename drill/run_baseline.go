@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 // The baselines, as values of Options.Baseline.

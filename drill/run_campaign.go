@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/drill/stall"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // campaign performs all runs of a Plan on one system: Roundtable or a baseline.

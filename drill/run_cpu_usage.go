@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 type cpuTimes proc.CPUTimes

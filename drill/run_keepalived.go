@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // keepalivedTools are the programs that the keepalived baseline runs, with their Debian packages.

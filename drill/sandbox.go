@@ -18,11 +18,10 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
-	"roundtable/internal/antelope/blskey"
-	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/lib/hint"
+	"roundtable/chain/k1"
+	"roundtable/internal/hint"
 	"roundtable/node"
-	"roundtable/node/k1"
+	"roundtable/node/finalizer"
 )
 
 // Options configure a sandbox.
@@ -110,7 +109,7 @@ type Member struct {
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
 
-	finalizer blskey.Key // its node's key, on a chain with instant finality
+	finalizer finalizer.KeyPair // its node's key, on a chain with instant finality
 
 	namespace atomic.Pointer[namespace] // nil without Options.Namespaces
 
@@ -156,7 +155,7 @@ func NewSandbox(o Options) (*Sandbox, error) {
 		}
 	}
 	if o.Dir == "" {
-		if o.Dir, err = os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-"); err != nil {
+		if o.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
 			return nil, fmt.Errorf("drill: %w", err)
 		}
 	}
@@ -247,7 +246,7 @@ func (s *Sandbox) setUp() error {
 		}
 		m.API = "http://" + loopbackAddress(m.api)
 		if s.opts.Savanna {
-			if m.finalizer, err = blskey.Generate(rand.Reader); err != nil {
+			if m.finalizer, err = finalizer.GenerateKey(rand.Reader); err != nil {
 				return err
 			}
 		}

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/child"
+	"roundtable/internal/hint"
 )
 
 // Compose is the cluster of containers that docker-compose.yml describes: the managers m1, m2 and m3 on their own

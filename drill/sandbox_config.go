@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/feature/finalizerkey"
 	"roundtable/manager"
+	"roundtable/node/finalizer"
 )
 
 // writeConfig writes a member's config.toml. The first member founds the cluster; the others join through its gossip
@@ -82,7 +82,7 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
 		line := m.finalizer.Provider() + "\n"
-		own := finalizerkey.SetStatus(m.Home, finalizerkey.Keys(line)[0], finalizerkey.Own) // generated for this node
+		own := finalizer.SetStatus(m.Home, finalizer.Keys(line)[0], finalizer.Own) // generated for this node
 		if err := errors.Join(own, os.WriteFile(file, []byte(line), 0o600)); err != nil {
 			return "", "", fmt.Errorf("drill: %w", err)
 		}

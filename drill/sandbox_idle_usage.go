@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/clock"
+	"roundtable/internal/proc"
 )
 
 // MeasureIdle prints the share of a core and the resident memory that each manager uses while the cluster does nothing

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
 )
 
 // Show runs the sandbox for interactive use until ctx is canceled or a nonzero length has elapsed. page is optional: it
@@ -27,7 +27,7 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		if page != nil {
 			var sockets []string
 			for _, m := range s.Members {
-				sockets = append(sockets, netaddr.SocketURL(filepath.Join(m.Home, "api.sock")))
+				sockets = append(sockets, netutil.SocketURL(filepath.Join(m.Home, "api.sock")))
 			}
 			if address, err := page(ctx, sockets); err != nil {
 				fmt.Fprintf(w, "its web page cannot be served: %v\n", err)

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // jobsFolder is the name of the folder in which a manager looks for job files by default.

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/accept"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
+	"roundtable/internal/clock"
+	"roundtable/internal/netutil"
 )
 
 var errNoSigner = errors.New("drill: the sandbox has no signers (Options.Keosd)")
@@ -51,7 +51,7 @@ func (k *keySigner) open() error {
 	k.served = served
 	go func() {
 		defer close(served)
-		_ = server.Serve(accept.Retrying(l, nil)) // runs until k.close
+		_ = server.Serve(netutil.RetryingListener(l, nil)) // runs until k.close
 	}()
 	return nil
 }

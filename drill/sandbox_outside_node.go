@@ -19,12 +19,12 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/antelope/blskey"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/proc"
-	"roundtable/manager/localnode"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/proc"
+	"roundtable/node/finalizer"
+	"roundtable/node/local"
 )
 
 // outsideNode is a node that its operator runs with scripts, without Roundtable and with the producer's key in its
@@ -63,7 +63,7 @@ func (s *Sandbox) setUpOutside() (err error) {
 	}
 	o.API = "https://" + loopbackAddress(o.api)
 	if s.opts.Savanna {
-		if o.finalizer, err = blskey.Generate(rand.Reader); err != nil {
+		if o.finalizer, err = finalizer.GenerateKey(rand.Reader); err != nil {
 			return err
 		}
 	}
@@ -110,7 +110,7 @@ func (s *Sandbox) writeOutside() error {
 		startNode: startScript("nodeos", "",
 			append([]string{s.opts.Nodeos, "--config-dir", "config", "--data-dir", "data"}, args...)),
 		stopNode: stopScript("nodeos"),
-		startManager: startScript("manager", localnode.EnvLedger+"="+hint.Quote(filepath.Join(o.dir, ledgerFile)),
+		startManager: startScript("manager", local.EnvLedger+"="+hint.Quote(filepath.Join(o.dir, ledgerFile)),
 			[]string{s.opts.Roundtable, "run", "--home", o.Home}),
 		stopManager: stopScript("manager"),
 	}

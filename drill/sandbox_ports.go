@@ -3,7 +3,7 @@ package drill
 import (
 	"fmt"
 
-	"roundtable/internal/lib/freeport"
+	"roundtable/internal/netutil"
 )
 
 func reservePorts(list ...*int) (err error) {
@@ -17,7 +17,7 @@ func reservePorts(list ...*int) (err error) {
 
 // FreePort returns a loopback port that is free for TCP and UDP, and that no sandbox uses.
 func FreePort() (int, error) {
-	port, err := freeport.Reserve()
+	port, err := netutil.ReservePorts()
 	if err != nil {
 		return 0, fmt.Errorf("drill: %w", err)
 	}

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/child"
+	"roundtable/internal/proc"
 )
 
 // process is a child of the sandbox, such as a manager, that logs to a file.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/internal/lib/freeport"
+	"roundtable/internal/netutil"
 )
 
 // TestProbedPortStaysFree: other sandboxes start processes while one probes for its ports.
@@ -37,7 +37,7 @@ func TestProbedPortStaysFree(t *testing.T) {
 	defer wg.Wait()
 	defer close(over)
 	for range 400 {
-		if !freeport.CanListen("tcp", "127.0.0.1", port) {
+		if !netutil.CanListen("tcp", "127.0.0.1", port) {
 			t.Fatal("the port is not free")
 		}
 		syscall.ForkLock.RLock()

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // StandIn is the name of the program that simulates nodeos and logs the blocks it signs. It exists as a separate

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/binaries"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestOneProgram: a lone copy of roundtable runs a cluster with its nodes and prints how to use it. The sandbox
@@ -108,11 +108,11 @@ func TestASandboxDoesNotOverwriteAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	keyFile := filepath.Join(options.Dir, "producer.key")
-	key := files.Read(t, keyFile)
+	key := kit.ReadFile(t, keyFile)
 	if _, err := NewSandbox(options); err == nil || !strings.Contains(err.Error(), "already has a producer.key") {
 		t.Errorf("a second sandbox in the same folder: got %v, want a refusal", err)
 	}
-	if files.Read(t, keyFile) != key {
+	if kit.ReadFile(t, keyFile) != key {
 		t.Error("the second sandbox replaced the key of the first")
 	}
 }
@@ -141,7 +141,7 @@ func TestASandboxDoesNotOverwriteAnOperatorsFiles(t *testing.T) {
 		if _, err := NewSandbox(options); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got %v, want a refusal", name, err)
 		}
-		if files.Read(t, file) != "the only copy" {
+		if kit.ReadFile(t, file) != "the only copy" {
 			t.Errorf("%s: got a new file, want the operator's", name)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/fsm"
+	"roundtable/internal/security"
 	"roundtable/manager"
-	"roundtable/security"
 )
 
 // errSandboxOnly is returned for faults that a manager only accepts in sandbox mode.

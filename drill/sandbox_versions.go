@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // genesisTag is the tag of a home's initial nodeos version.

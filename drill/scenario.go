@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // scenario is a fault or an operation that a drill repeats. act performs it and undoes it; the cluster must then

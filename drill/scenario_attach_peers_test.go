@@ -11,8 +11,7 @@ import (
 	"testing"
 
 	"roundtable/test/binaries"
-	"roundtable/test/files"
-	"roundtable/test/loopback"
+	"roundtable/test/kit"
 )
 
 func TestDetachWithStalePeers(t *testing.T) {
@@ -50,7 +49,7 @@ func detachWithStalePeers(t *testing.T, nodeos string) {
 	run := func(succeeds bool, want string, args ...string) {
 		t.Helper()
 		err := v.runLogged(t.Context(), args[0], "", append(args, "--home", o.Home, "--yes")...)
-		output := files.Read(t, filepath.Join(s.Dir, args[0]+".log"))
+		output := kit.ReadFile(t, filepath.Join(s.Dir, args[0]+".log"))
 		t.Log(output)
 		if (err == nil) != succeeds || !regexp.MustCompile("(?s)"+want).MatchString(output) {
 			t.Fatalf("%s: got %v, want success: %t, and %q", args[0], err, succeeds, want)
@@ -69,14 +68,14 @@ func detachWithStalePeers(t *testing.T, nodeos string) {
 	run(false, "did not stop the old node", attach("true", wrongProgram, "localhost")...)
 	v.must(os.Remove(wrongProgram))
 	run(true, "the cluster", attach(filepath.Join(o.dir, stopNode), nodeos, "127.0.0.1")...)
-	if got := files.Read(t, filepath.Join(o.Home, "config.toml")); !strings.Contains(got, `advertise = "127.0.0.1"`) {
+	if got := kit.ReadFile(t, filepath.Join(o.Home, "config.toml")); !strings.Contains(got, `advertise = "127.0.0.1"`) {
 		t.Errorf("got this config.toml, want the second try's address:\n%s", got)
 	}
 
 	saved := filepath.Join(o.dir, "config", "config.ini.before-roundtable")
 	// The other producers dial its usual port, and would bring it blocks.
 	listener := regexp.MustCompile(`(?m)^p2p-listen-endpoint = .*$`)
-	unknownPort := listener.ReplaceAll(o.originalConfig, []byte("p2p-listen-endpoint = "+loopback.Address(t)))
+	unknownPort := listener.ReplaceAll(o.originalConfig, []byte("p2p-listen-endpoint = "+kit.LoopbackAddress(t)))
 	setPeer := func(address string) {
 		peers := regexp.MustCompile(`(?m)^p2p-peer-address = .*$`)
 		v.must(os.WriteFile(saved, peers.ReplaceAll(unknownPort, []byte("p2p-peer-address = "+address)), 0o600))

@@ -12,13 +12,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/clock"
+	"roundtable/internal/proc"
 	"roundtable/node"
-	"roundtable/node/running"
+	"roundtable/node/attach/running"
 	"roundtable/node/tx"
 	"roundtable/test/binaries"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // movingVoter is a plain nodeos whose vote the chain needs.
@@ -41,7 +41,7 @@ func TestOnARealNodeosAVoterMovesInAndOut(t *testing.T) {
 		"--start-command", filepath.Join(o.dir, startNode), "--stop-command", filepath.Join(o.dir, stopNode),
 		"--manager-start", filepath.Join(o.dir, startManager), "--manager-stop", filepath.Join(o.dir, stopManager),
 		"--advertise", "127.0.0.1", "--api", o.apiBind(), "--raft", o.raftBind(), "--gossip", o.gossipBind())
-	log := files.Read(t, filepath.Join(o.dir, "manager.log"))
+	log := kit.ReadFile(t, filepath.Join(o.dir, "manager.log"))
 	if got := strings.Count(log, "node started"); got != 1 {
 		t.Errorf("got %d starts of the node, want 1", got)
 	}
@@ -85,7 +85,7 @@ func newMovingVoter(t *testing.T) movingVoter {
 		}
 	})
 	v.must(s.openOutside())
-	policy, err := packPolicy([]finalizer{{s.Producer, s.outside.finalizer}, s.others.finalizers[0]})
+	policy, err := packPolicy([]policyEntry{{s.Producer, s.outside.finalizer}, s.others.finalizers[0]})
 	v.must(err)
 	v.must(s.push(t.Context(), s.others.Member,
 		tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: policy}))
@@ -131,7 +131,7 @@ func (v movingVoter) keepsVoting(command string, args ...string) {
 		longest = max(longest, time.Since(advanced))
 	}
 	v.t.Logf("%s: finality paused for %.1f s\n%s", command, longest.Seconds(),
-		files.Read(v.t, filepath.Join(v.Dir, command+".log")))
+		kit.ReadFile(v.t, filepath.Join(v.Dir, command+".log")))
 	v.must(commandErr)
 	if longest >= v.roundTime() {
 		v.t.Errorf("%s: got no final block for %s, want less than a round, %s", command, longest, v.roundTime())

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/drill/stall"
+	"roundtable/internal/clock"
 )
 
 const (

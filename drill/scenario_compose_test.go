@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // fakeDocker makes a shell script the only docker on PATH. It returns a file that lists the arguments of each call.

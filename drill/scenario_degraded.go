@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiwire "roundtable/api/wire"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 // Scenarios in which a member is alive but impaired, or all members have the same fault.

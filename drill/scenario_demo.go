@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/drill/stall"
+	"roundtable/internal/clock"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
+	"roundtable/node/keeper"
 )
 
 // managerOf returns the PID of a keeper's manager, or pid itself if there is none: earlier releases and the baselines

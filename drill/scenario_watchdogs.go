@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 	"roundtable/node"
 )
 

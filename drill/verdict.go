@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 )
 
 // The values of Report.Verdict.
@@ -49,8 +49,8 @@ func (s stallRecord) covered(missed []uint64) (n int) {
 }
 
 // recordStalls matches the stalls against one sandbox's missed slots and failovers.
-func (r *Report) recordStalls(stalls []excuse.Stall) {
-	result := excuse.Slots(r.MissedSlots, 0, r.due, stalls)
+func (r *Report) recordStalls(stalls []stall.Stall) {
+	result := stall.Slots(r.MissedSlots, 0, r.due, stalls)
 	r.stalls = stallRecord{SlotsDue: int(result.Coverage.Covered)}
 	for _, slot := range r.MissedSlots {
 		if !slices.Contains(result.Unexcused, slot) {
@@ -61,7 +61,7 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 		r.stalls.Causes = append(r.stalls.Causes, s.String())
 	}
 	for _, e := range costlyFailovers(r.falseFailoverEpochs, r.MissedSlots) {
-		if excuse.Covered(slotAt(e.At), stalls) {
+		if stall.Covered(slotAt(e.At), stalls) {
 			r.stalls.CostlyFailovers++
 		}
 	}
@@ -74,35 +74,35 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 
 // withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that slots missed because of
 // that load still count against the limits.
-func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
-	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
+func withoutOwnLoad(stalls []stall.Stall, events []Event) []stall.Stall {
+	return slices.DeleteFunc(slices.Clone(stalls), func(s stall.Stall) bool {
 		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
 	})
 }
 
-func (r Report) coverage() excuse.Coverage {
-	return excuse.Coverage{Covered: int64(r.stalls.SlotsDue), Watched: int64(r.SlotsDue)}
+func (r Report) coverage() stall.Coverage {
+	return stall.Coverage{Covered: int64(r.stalls.SlotsDue), Watched: int64(r.SlotsDue)}
 }
 
 // overrun is a count of missed slots or failovers that exceeds its limit.
 type overrun struct {
 	text    string
-	verdict excuse.Verdict
+	verdict stall.Verdict
 }
 
 // overruns checks every limit on missed slots. Safety is checked separately, so a stall never excuses a safety
 // violation.
 func (r Report) overruns() (list []overrun) {
 	check := func(count, covered, limit int, unsteady bool, format string, args ...any) {
-		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
-		if o.verdict == excuse.Met {
+		o := overrun{fmt.Sprintf(format, args...), stall.Decide(count, covered, limit, r.coverage())}
+		if o.verdict == stall.Met {
 			return
 		}
 		if covered > 0 {
 			o.text += fmt.Sprintf("; %d of them during stalls of this machine", covered)
 		}
-		if unsteady && o.verdict == excuse.Failed {
-			o.verdict = excuse.NotJudged
+		if unsteady && o.verdict == stall.Failed {
+			o.verdict = stall.NotJudged
 			o.text += "; stalls kept the cluster from becoming steady before the fault"
 		}
 		list = append(list, o)
@@ -135,7 +135,7 @@ func (r Report) overruns() (list []overrun) {
 	return list
 }
 
-func (r Report) overrunsWith(v excuse.Verdict) (list []string) {
+func (r Report) overrunsWith(v stall.Verdict) (list []string) {
 	for _, o := range r.overruns() {
 		if o.verdict == v {
 			list = append(list, o.text)
@@ -154,11 +154,11 @@ func (r Report) OK() bool {
 
 // Broken lists the missed-slot limits that were exceeded, even allowing for machine stalls: a planned operation or
 // a false failover that cost a slot, or a fault that cost more than its limit. A soak test has no such limits.
-func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
+func (r Report) Broken() []string { return r.overrunsWith(stall.Failed) }
 
 // Excuses lists the limits that were exceeded only by slots missed during machine stalls. They do not fail the
 // drill.
-func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
+func (r Report) Excuses() []string { return r.overrunsWith(stall.Excused) }
 
 // Passed reports whether OK is true and every limit was met or excused (see Excuses). If OK is true and Broken is empty
 // but Passed is false, the machine was too overloaded to judge the drill.
@@ -168,7 +168,7 @@ func (r Report) verdict() string {
 	switch {
 	case !r.OK() || len(r.Broken()) > 0:
 		return verdictFailed
-	case len(r.overrunsWith(excuse.NotJudged)) > 0:
+	case len(r.overrunsWith(stall.NotJudged)) > 0:
 		return verdictNotJudged
 	}
 	return verdictPassed
@@ -185,9 +185,9 @@ func (r Report) verdictText() string {
 func (r Report) stallNotes() (lines []string) {
 	const shownCauses = 3
 	for _, text := range r.Excuses() {
-		lines = append(lines, excuse.LogPrefix+text)
+		lines = append(lines, stall.LogPrefix+text)
 	}
-	for _, text := range r.overrunsWith(excuse.NotJudged) {
+	for _, text := range r.overrunsWith(stall.NotJudged) {
 		lines = append(lines, "not judged: "+text)
 	}
 	if c := r.coverage(); c.Overloaded() {
@@ -200,7 +200,7 @@ func (r Report) stallNotes() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%d more stalls coincided with missed slots", more))
 	}
 	if r.verdict() == verdictNotJudged {
-		lines = append(lines, excuse.ErrNotJudged.Error())
+		lines = append(lines, stall.ErrNotJudged.Error())
 	}
 	return lines
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"roundtable/drill/stall"
-	"roundtable/internal/feature/excuse"
 )
 
 // addEvent adds an event of the demo or the Compose drill, with its missed-slot limit.
@@ -19,7 +18,7 @@ func (r *Report) addEvent(e Event, limit int) {
 }
 
 // conclude prints the result of the demo or the Compose drill, in which each event has its own limit and no other slot
-// may be missed. It returns nil only for a pass, and excuse.ErrNotJudged if the machine was overloaded.
+// may be missed. It returns nil only for a pass, and stall.ErrNotJudged if the machine was overloaded.
 func (r Report) conclude(w io.Writer, what string) error {
 	fmt.Fprintf(w, "\nFrom the nodes' own ledgers and the chain:\n")
 	fmt.Fprintf(w, "  slots due      %d\n", r.SlotsDue)
@@ -62,7 +61,7 @@ func (r Report) conclude(w io.Writer, what string) error {
 		return errors.Join(failures...)
 	case !r.Passed():
 		fmt.Fprintf(w, "\nNo slot was signed twice. %s could not judge the missed slots: run it on an idle machine.\n", what)
-		return excuse.ErrNotJudged
+		return stall.ErrNotJudged
 	case excuses > 0:
 		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled, and %d of the limits "+
 			"were exceeded only because of that.\nRun it on an idle machine for exact counts.\n", what, excuses)
@@ -89,8 +88,8 @@ func duringStall(n int) string {
 
 // annotateOverload adds a note to err if the machine was overloaded since began.
 func annotateOverload(err error, machine *stall.Monitor, began time.Time) error {
-	c := excuse.TimeCoverage(excuse.Period{From: began, To: time.Now()}, excuse.Stalls(machine.Since(time.Time{})))
-	if err == nil || errors.Is(err, excuse.ErrNotJudged) || errors.Is(err, context.Canceled) || !c.Overloaded() {
+	c := stall.TimeCoverage(stall.Period{From: began, To: time.Now()}, machine.Since(time.Time{}))
+	if err == nil || errors.Is(err, stall.ErrNotJudged) || errors.Is(err, context.Canceled) || !c.Overloaded() {
 		return err
 	}
 	return fmt.Errorf("%w; this machine was overloaded for %d%% of the time", err, c.Percent())

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/drill/internal/checker"
+	"roundtable/drill/checker"
 	"roundtable/drill/replay"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/drill/internal/checker"
+	"roundtable/drill/checker"
 	"roundtable/drill/replay"
+	"roundtable/internal/clock"
 )
 
 // evidence is the checker's input, apart from the ledgers (each node's record of what it signed) and the raft logs.

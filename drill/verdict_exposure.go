@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 	"roundtable/node"
 )
 

@@ -1,6 +1,6 @@
 package drill
 
-import "roundtable/drill/internal/checker"
+import "roundtable/drill/checker"
 
 // Signature is one line of a node's ledger: a block that the node signed, recorded before any other node received it.
 // The stand-in writes its own ledger. For a real nodeos the gate writes it, and knows the block's ID only on a chain

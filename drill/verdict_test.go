@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/drill/replay"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 )
 
 // Each event may miss up to its own limit, and no other slot may be missed.
@@ -52,7 +52,7 @@ func TestVerdict(t *testing.T) {
 
 // A stall excuses only the slots that it covers, and never a violation of safety.
 func TestVerdictWithAStall(t *testing.T) {
-	stalls := []excuse.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 105
+	stalls := []stall.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 105
 	for name, c := range map[string]struct {
 		missed  []uint64 // the handoff lasts from 90 to 101
 		report  Report
@@ -75,7 +75,7 @@ func TestVerdictWithAStall(t *testing.T) {
 				r.FalseFailovers, r.CostlyFailovers, r.falseFailoverEpochs = 1, 1,
 					[]replay.Epoch{{At: slotTime(c.moved)}}
 			}
-			r.eventLimits, r.SlotsDue, r.due = []int{0}, 41, excuse.Range(80, 120)
+			r.eventLimits, r.SlotsDue, r.due = []int{0}, 41, stall.Range(80, 120)
 			r.recordStalls(stalls)
 			var out bytes.Buffer
 			err := r.conclude(&out, "It")
@@ -95,10 +95,10 @@ func TestVerdictWithAStall(t *testing.T) {
 // stalledReport returns the report of a kill that began in slot 100 and may miss 2 slots. The stall covers the slots 100
 // to 105, and the slots from 100 to last were due.
 func stalledReport(last uint64, missed ...uint64) Report {
-	r := Report{Scenario: "kill-holder", Runs: 1, Limit: new(2), due: excuse.Range(100, last)}
+	r := Report{Scenario: "kill-holder", Runs: 1, Limit: new(2), due: stall.Range(100, last)}
 	r.SlotsDue, r.Events = len(r.due), []Event{{Run: 1, What: "kill", FirstSlot: 100, LastSlot: last}}
 	r.tally(missed, nil, nil)
-	r.recordStalls([]excuse.Stall{{Cause: "CPU 0", From: slotTime(100), To: slotTime(101)}})
+	r.recordStalls([]stall.Stall{{Cause: "CPU 0", From: slotTime(100), To: slotTime(101)}})
 	return r
 }
 
@@ -161,7 +161,7 @@ func TestAnOverloadedDemoIsNotJudged(t *testing.T) {
 	r.Scenario, r.Limit, r.eventLimits = "demo", nil, []int{2}
 	var out strings.Builder
 	err := r.conclude(&out, "It")
-	if text := out.String(); !errors.Is(err, excuse.ErrNotJudged) || strings.Contains(text, "passed") ||
+	if text := out.String(); !errors.Is(err, stall.ErrNotJudged) || strings.Contains(text, "passed") ||
 		!strings.Contains(text, "could not judge the missed slots") {
 		t.Errorf("%v\n%s", err, text)
 	}
@@ -169,9 +169,9 @@ func TestAnOverloadedDemoIsNotJudged(t *testing.T) {
 
 func TestAStallExcusesOnlyTheFailoverThatItOverlaps(t *testing.T) {
 	for granted, want := range map[uint64]string{102: verdictPassed, 110: verdictFailed} {
-		r := Report{SlotsDue: 41, due: excuse.Range(80, 120), MissedSlots: []uint64{granted}, CostlyFailovers: 1}
+		r := Report{SlotsDue: 41, due: stall.Range(80, 120), MissedSlots: []uint64{granted}, CostlyFailovers: 1}
 		r.falseFailoverEpochs = []replay.Epoch{{First: granted + 1, At: slotTime(granted)}}
-		r.recordStalls([]excuse.Stall{{From: slotTime(100), To: slotTime(101)}})
+		r.recordStalls([]stall.Stall{{From: slotTime(100), To: slotTime(101)}})
 		if r.verdict() != want {
 			t.Errorf("granted in slot %d: %s, want %s", granted, r.verdict(), want)
 		}
@@ -179,9 +179,9 @@ func TestAStallExcusesOnlyTheFailoverThatItOverlaps(t *testing.T) {
 }
 
 func TestTheDrillsOwnLoadExcusesNothing(t *testing.T) {
-	before := excuse.Stall{From: slotTime(99), To: slotTime(102)}
-	during := excuse.Stall{From: slotTime(103), To: slotTime(111)}
-	got := withoutOwnLoad([]excuse.Stall{before, during}, []Event{{At: slotTime(100), HealedAt: slotTime(110)}})
+	before := stall.Stall{From: slotTime(99), To: slotTime(102)}
+	during := stall.Stall{From: slotTime(103), To: slotTime(111)}
+	got := withoutOwnLoad([]stall.Stall{before, during}, []Event{{At: slotTime(100), HealedAt: slotTime(110)}})
 	if len(got) != 1 || got[0] != before {
 		t.Errorf("got %v, want %v", got, before)
 	}

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"roundtable/internal/lib/redact/redacttest"
+	"roundtable/internal/redact/redacttest"
 )
 
 func TestEveryTextOfACommandIsClassified(t *testing.T) {

@@ -3,8 +3,6 @@ package fsm
 import (
 	"slices"
 	"strings"
-
-	"roundtable/internal/feature/opstep"
 )
 
 // The kinds of rolling operations. They handle the members' nodes one at a time; the holder's comes last, after a handoff.
@@ -128,7 +126,7 @@ func (s Step) Finished() bool {
 			running++
 		case s.Name == StepTrigger && p.Fault == "":
 			return true
-		case p.Fault != "" && !opstep.Of(s.Name).AllParts:
+		case p.Fault != "" && !TraitsOfStep(s.Name).AllParts:
 			return true
 		}
 	}
@@ -168,7 +166,7 @@ func (s Step) AssignmentOf(member string) (Assignment, bool) {
 	return Assignment{}, false
 }
 
-func stepStopsNodes(step string) bool { return opstep.Of(step).Stops }
+func stepStopsNodes(step string) bool { return TraitsOfStep(step).Stops }
 
 // hasFailed reports whether a part failed or is unfinished, as after a missed deadline.
 func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Finished() }

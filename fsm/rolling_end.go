@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"roundtable/internal/feature/opstep"
-)
+import "slices"
 
 // ReportOperation reports a member's progress in the current step, or its result. Since version 3.
 type ReportOperation struct {
@@ -135,7 +131,7 @@ func (o *Operation) report(part Assignment, at int64) {
 }
 
 func (r *Roll) markDone(step, member string) {
-	switch traits := opstep.Of(step); {
+	switch traits := TraitsOfStep(step); {
 	case traits.Applies():
 		r.Done = append(slices.Clip(slices.Clone(r.Done)), member)
 	case traits.Undoes:

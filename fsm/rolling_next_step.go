@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"roundtable/internal/feature/opstep"
-)
+import "slices"
 
 // nextSteps lists the steps that may follow each step, by operation kind. Every operation terminates: each member's
 // node is stopped at most once for its own step and once for its rollback, and StepHandOver cannot recur without
@@ -197,7 +193,7 @@ func (r Roll) checkStepOrder(now, step, fault string) error {
 }
 
 func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
-	if !opstep.Of(step).Waits {
+	if !TraitsOfStep(step).Waits {
 		return checkDeadline(e, deadline)
 	}
 	if deadline-MaxWait > e.At {
@@ -209,7 +205,7 @@ func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 // checkStepMembers refuses a step that its members cannot perform.
 func (s *State) checkStepMembers(o Operation, c StartNextStep) error {
 	r := o.Roll
-	traits := opstep.Of(c.Step)
+	traits := TraitsOfStep(c.Step)
 	switch {
 	case traits.Leader != (len(c.Members) == 0):
 		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // authority gives the API access to the cluster's CA.

@@ -2,7 +2,7 @@ package manager
 
 import (
 	"roundtable/api"
-	"roundtable/manager/internal/blocktime"
+	"roundtable/api/blocktime"
 )
 
 // blockTime is the feature that converts between times and block numbers.

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/spec"
+	"roundtable/jobs/spec"
 )
 
 func TestNoWarningAboutAJobHidesAnother(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // clockCheckInterval is how often the machine's clocks are compared: once per slot.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // TestAJumpOfTheClocksEndsTheProcess: clocks are checked every slot, and a jump is reported even if another caller has detected it first.

@@ -8,12 +8,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/clock"
 	"roundtable/config"
-	"roundtable/internal/antelope/nodeproc"
-	"roundtable/internal/lib/cpulist"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/textutil"
 	"roundtable/node"
+	"roundtable/node/keeper"
 )
 
 // followCPU keeps nodeos' main thread pinned to node.cpu. It waits until the node is up, because threads inherit their
@@ -32,7 +32,7 @@ func (m *manager) followCPU(ctx context.Context) {
 			continue
 		}
 		pinned = want
-		if err := pinMainThread(cmp.Or(nodeproc.Find(status.PID), status.PID), want); err != nil {
+		if err := pinMainThread(cmp.Or(keeper.FindWrappedNode(status.PID), status.PID), want); err != nil {
 			m.log.Warn("cannot pin the main thread of nodeos", "cpu", want, logkey.Err, err,
 				"hint", "set node.cpu to a CPU that lscpu lists, and that the service may use")
 		} else {
@@ -47,7 +47,7 @@ func pinMainThread(pid int, cpus config.CPUs) (err error) {
 	if cpus == "" {
 		err = unix.SchedGetaffinity(os.Getpid(), set)
 	} else {
-		set, err = cpulist.Parse(string(cpus))
+		set, err = textutil.ParseCPUList(string(cpus))
 	}
 	if err != nil {
 		return err

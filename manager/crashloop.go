@@ -7,10 +7,10 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/clock"
-	"roundtable/internal/feature/keeper"
-	"roundtable/meter"
-	"roundtable/notify"
+	"roundtable/internal/clock"
+	"roundtable/internal/notify"
+	"roundtable/internal/textutil"
+	"roundtable/node/keeper"
 )
 
 const (
@@ -45,7 +45,7 @@ func (m *manager) crashLoopFeature() feature {
 			recent := recentCrashes(crashes, time.Now())
 			if len(recent) >= crashLoopThreshold && time.Since(recent[len(recent)-1]) < crashLoopClearDelay {
 				d := alerts.Add("crash_loop", "the %s of %s keeps crashing", process, s.Self).
-					Detail(": %d times in %s", len(recent), meter.FormatDuration(time.Since(recent[0]))).
+					Detail(": %d times in %s", len(recent), textutil.FormatDuration(time.Since(recent[0]))).
 					Member(s.Self).Subject(process).SinceAbout(recent[0].UnixMilli()).Shared()
 				if process == "node" {
 					blameRecentUpgrade(s, d)

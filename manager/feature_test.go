@@ -20,7 +20,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/config"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // kettle is a feature that boils on request, and raises an alert while it does.
@@ -85,8 +85,8 @@ func TestFeature(t *testing.T) {
 	expectLine(t, c, http.MethodGet, "/cluster/events", `"code":"kettle_boils"`) // waits until the member has caught up
 	expectLine(t, c, http.MethodGet, "/cluster", `"code":"kettle_boils"`)
 	expectLine(t, c, http.MethodGet, "/metrics", `roundtable_alerts{code="kettle_boils",severity="critical"} 1`)
-	poll.True(t, time.Minute, "the notification", notified.Load)
-	poll.Equal(t, time.Minute, "running loops", k.loops.Load, 2)
+	kit.AwaitTrue(t, time.Minute, "the notification", notified.Load)
+	kit.AwaitEqual(t, time.Minute, "running loops", k.loops.Load, 2)
 	expectLine(t, c, http.MethodGet, "/metrics", "kettle_loops 2")
 	if stop(); k.loops.Load() != 0 {
 		t.Error("a loop outlived the manager")

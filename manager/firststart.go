@@ -4,20 +4,20 @@ import (
 	"context"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/feature/firststart"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/node/local"
 )
 
 // firstStartFeature records the first time that a member created by `init --start` is ready. From then on, init no
 // longer modifies its home.
 func (m *manager) firstStartFeature() feature {
 	run := func(ctx context.Context) error {
-		for home := m.cfg.Manager.Home; firststart.Pending(home) && clock.Sleep(ctx, time.Second) == nil; {
+		for home := m.cfg.Manager.Home; local.IsFirstStart(home) && clock.Sleep(ctx, time.Second) == nil; {
 			if !m.hasBecomeReady(ctx) {
 				continue
 			}
-			if err := firststart.Finish(home); err != nil {
+			if err := local.FinishFirstStart(home); err != nil {
 				m.log.Debug("cannot record that this member is ready", logkey.Err, err)
 			}
 		}
@@ -36,8 +36,8 @@ func (m *manager) hasBecomeReady(ctx context.Context) bool {
 		return true
 	}
 	o := m.status.Overview(m.status.Snapshot())
-	if stage, _ := firststart.StageOf(o); stage != firststart.Synced || firststart.CheckAddress(ctx, o) != nil {
+	if stage, _ := local.StartStageOf(o); stage != local.Synced || local.CheckAddress(ctx, o) != nil {
 		return false
 	}
-	return !m.cfg.MaySign() || firststart.CheckAccounts(ctx, m.local.Client, m.cfg.Node.Producers) == nil
+	return !m.cfg.MaySign() || local.CheckAccounts(ctx, m.local.Client, m.cfg.Node.Producers) == nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/lib/panics"
+	"roundtable/internal/panics"
 )
 
 // guard catches one feature's panics. After the first, it cancels the feature's loops and skips its callbacks, because

@@ -21,11 +21,9 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/drill/stall"
 	"roundtable/fsm"
-	"roundtable/internal/feature/excuse"
-	"roundtable/internal/lib/panics"
-	"roundtable/test/loopback"
+	"roundtable/internal/panics"
+	"roundtable/test/kit"
 	"roundtable/test/noderig"
-	"roundtable/test/poll"
 )
 
 // bombs returns a feature for each place that can panic. Those that are called again and again do so once armed ends.
@@ -91,7 +89,7 @@ func producerRig(t *testing.T) *noderig.Rig {
 	t.Helper()
 	rig := noderig.New(t)
 	c := &rig.Cfg.Manager
-	c.API, c.Raft, c.Gossip = loopback.Address(t), loopback.Address(t), loopback.Address(t)
+	c.API, c.Raft, c.Gossip = kit.LoopbackAddress(t), kit.LoopbackAddress(t), kit.LoopbackAddress(t)
 	if err := PermitFounding(c.Home); err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +107,7 @@ func TestAPanickingFeatureCostsNoSlot(t *testing.T) {
 	m, _ := startWith(t, c, Options{Log: rig.Logger(), features: features})
 	signed := func() chain.Block { return m.local.ControlGate().View().Confirmed }
 	awaitBlocks := func(after chain.Block, n uint32) chain.Block {
-		return poll.Value(t, time.Minute, "blocks", signed, func(b chain.Block) bool { return b.Num >= after.Num+n })
+		return kit.AwaitValue(t, time.Minute, "blocks", signed, func(b chain.Block) bool { return b.Num >= after.Num+n })
 	}
 	first := awaitBlocks(chain.Block{}, 6)
 
@@ -120,15 +118,15 @@ func TestAPanickingFeatureCostsNoSlot(t *testing.T) {
 	for _, f := range features {
 		names = append(names, f.Name)
 	}
-	poll.Value(t, time.Minute, "all stopped", m.stoppedFeatures, func(s []string) bool { return slices.Equal(s, names) })
+	kit.AwaitValue(t, time.Minute, "all stopped", m.stoppedFeatures, func(s []string) bool { return slices.Equal(s, names) })
 	last := awaitBlocks(signed(), chain.WindowSlots)
 
-	due := excuse.Range(uint64(first.Slot), uint64(last.Slot))
+	due := stall.Range(uint64(first.Slot), uint64(last.Slot))
 	missed := slices.DeleteFunc(slices.Clone(due), func(slot uint64) bool {
 		n, known := m.local.Signed(chain.Slot(slot), chain.Slot(slot))
 		return known && n == 1
 	})
-	result := excuse.Slots(missed, 0, due, excuse.Stalls(probes.Since(since)))
+	result := stall.Slots(missed, 0, due, probes.Since(since))
 	if t.Log(result); !result.Verdict.Passed() {
 		t.Errorf("missed slots %v of %d", missed, len(due))
 	}
@@ -194,7 +192,7 @@ func TestEveryMemberShowsAStoppedFeature(t *testing.T) {
 func TestTheOrderOfTheStop(t *testing.T) {
 	rig := producerRig(t)
 	c := rig.Cfg
-	c.PublicAPI.Listen, c.Manager.AgentCheck = loopback.Address(t), loopback.Address(t)
+	c.PublicAPI.Listen, c.Manager.AgentCheck = kit.LoopbackAddress(t), kit.LoopbackAddress(t)
 	m, _ := startWith(t, c, Options{Log: rig.Logger()})
 	var got []string
 	for _, p := range slices.Backward(m.stack.parts) {
@@ -214,13 +212,13 @@ func TestTheOrderOfTheStop(t *testing.T) {
 func TestAStoppedPublicAPIFreesItsPortAndFailsItsCheck(t *testing.T) {
 	rig := producerRig(t)
 	c := rig.Cfg
-	c.PublicAPI.Listen = loopback.Address(t)
+	c.PublicAPI.Listen = kit.LoopbackAddress(t)
 	m, _ := startWith(t, c, Options{Log: rig.Logger()})
 	public := m.features[slices.IndexFunc(m.features, func(f feature) bool { return f.Name == "public api" })]
 	public.guard.call(func() { panic("boom") })
 	expectLine(t, c, http.MethodGet, "/health/public", "has stopped after a panic")
 	expectLine(t, c, http.MethodGet, "/metrics", "roundtable_build_info")
-	poll.Until(t, time.Minute, "the port is free", func() error {
+	kit.Await(t, time.Minute, "the port is free", func() error {
 		l, err := listen(t.Context(), "test", c.PublicAPI.Listen)
 		if err != nil {
 			return err

@@ -7,8 +7,8 @@ import (
 
 	"roundtable/api"
 	"roundtable/cluster/control"
-	"roundtable/internal/lib/metrics"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
+	"roundtable/internal/metrics"
 	"roundtable/manager/announce"
 )
 

@@ -3,7 +3,7 @@ package manager
 import (
 	"testing"
 
-	"roundtable/internal/lib/metrics/metricstest"
+	"roundtable/internal/metrics/metricstest"
 )
 
 func TestMetricsReference(t *testing.T) {

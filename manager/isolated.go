@@ -3,8 +3,8 @@ package manager
 import (
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/lib/hint"
-	"roundtable/logkey"
+	"roundtable/internal/hint"
+	"roundtable/internal/logkey"
 )
 
 // isolate lets a relay start even if its raft folder is unusable, because it can serve without a cluster. Other members

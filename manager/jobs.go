@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"roundtable/api"
-	"roundtable/logkey"
-	"roundtable/manager/internal/jobs"
-	"roundtable/manager/internal/jobs/command"
+	"roundtable/internal/logkey"
+	"roundtable/jobs"
+	"roundtable/jobs/command"
 )
 
 // RunJobHelper must be the first call in the main function of a program that runs a manager. A manager runs job

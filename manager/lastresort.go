@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"roundtable/api"
-	"roundtable/logkey"
-	"roundtable/manager/internal/lastresort"
+	"roundtable/internal/logkey"
+	"roundtable/manager/lastresort"
 )
 
 // lastResort is the feature that unregisters a producer that has stopped producing.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 )
 
 // addHandoffSteps adds the shutdown steps that hand production over.

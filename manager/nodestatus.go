@@ -9,9 +9,8 @@ import (
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/backup/store"
 	"roundtable/fsm"
-	"roundtable/internal/feature/deletion"
-	"roundtable/internal/feature/snapshotalert"
 )
 
 const (
@@ -31,7 +30,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 	if m.local == nil {
 		return
 	}
-	snapshotalert.Member{
+	SnapshotAlerts{
 		ID: s.Self, Snapshots: m.local.backup.LocalSnapshots(), Waits: m.operations.SnapshotReason(), Backup: m.config().Backup,
 	}.Check(s, alerts)
 	m.checkRecovery(s, alerts)
@@ -49,7 +48,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 }
 
 // checkBucketRules reports lifecycle rules that destroy backups. rules is keyed by repository.
-func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[string]deletion.Finding) {
+func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[string]store.DeletionFinding) {
 	for _, name := range slices.Sorted(maps.Keys(rules)) {
 		alerts.Add(alertBucketRule, "the bucket of repository %s has a harmful rule", name).
 			Detail(": %s; %s", rules[name].Detail, rules[name].Hint).Member(s.Self).Subject(name).Shared()

@@ -10,7 +10,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 	"roundtable/manager/announce"
 )
 

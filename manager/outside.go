@@ -5,7 +5,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/cluster/control"
-	"roundtable/manager/internal/outside"
+	"roundtable/manager/watchdog"
 )
 
 // outsideView is the feature that checks our nodes' chain against APIs outside the cluster.
@@ -14,7 +14,7 @@ func (m *manager) outsideView() feature {
 	if len(urls) == 0 && m.cfg.LastResort.MissedRounds > 0 {
 		urls = m.cfg.LastResort.APIs
 	}
-	w := outside.New(urls, m.opts.Now)
+	w := watchdog.NewOutsideWatcher(urls, m.opts.Now)
 	return feature{
 		Name:      "outside view",
 		Run:       func(ctx context.Context) { w.Run(ctx, m.cluster) },

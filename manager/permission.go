@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // foundingPermitFile is a one-time permission to create ("found") the cluster. init writes it for one member, whose

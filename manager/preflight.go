@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
-	"roundtable/logkey"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/logkey"
+	"roundtable/node/keeper"
 )
 
 // A reload ends a working manager, so whatever its successor would refuse must be found before. config.Load checks what

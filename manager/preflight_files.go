@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"roundtable/config"
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/stuck"
+	"roundtable/internal/redact"
+	"roundtable/internal/stuck"
 	"roundtable/node/gate"
 )
 

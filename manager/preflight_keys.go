@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/manager/localnode"
-	"roundtable/security"
-	"roundtable/textfile"
+	"roundtable/internal/security"
+	"roundtable/internal/textfile"
+	"roundtable/node/local"
 )
 
 const installKeyAdvice = "install the private key with roundtable home put FILE"
@@ -20,13 +20,13 @@ func (p *preflight) checkSigner(context.Context) error {
 		return nil
 	}
 	if c.Signer.Kind == "keosd" {
-		return p.problem("signer.url", localnode.CheckSigner(c), "")
+		return p.problem("signer.url", local.CheckSigner(c), "")
 	}
-	return p.problem("signer.key_file", localnode.CheckSigner(c), installKeyAdvice)
+	return p.problem("signer.key_file", local.CheckSigner(c), installKeyAdvice)
 }
 
 func (p *preflight) checkFinalizerKey(context.Context) error {
-	_, err := localnode.OpenFinalizer(p.cfg.Finalizer, nil)
+	_, err := local.OpenFinalizer(p.cfg.Finalizer, nil)
 	return p.problem("finalizer.key_file", err, installKeyAdvice)
 }
 

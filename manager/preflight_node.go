@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
-	"roundtable/manager/nodeupdate"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 	"roundtable/node"
+	"roundtable/node/update"
 )
 
 // checkNode refuses what a manager would reject in the node's configuration.
@@ -19,10 +19,10 @@ func (p *preflight) checkNode(ctx context.Context) error {
 	if !c.HasNode() {
 		return nil
 	}
-	if err := nodeupdate.CheckRecords(c); err != nil {
+	if err := update.CheckRecords(c); err != nil {
 		return p.problem("manager.home", err, "")
 	}
-	if err := nodeupdate.CheckStart(c); err != nil {
+	if err := update.CheckStart(c); err != nil {
 		message, advice := hint.Split(err)
 		return &config.Problem{File: "the node's program", Message: message, Hint: advice}
 	}
@@ -34,11 +34,11 @@ func (p *preflight) checkNode(ctx context.Context) error {
 
 // checkDataFolders rejects a file with which the service would not start, because the node would miss its data.
 func checkDataFolders(c *config.Config) error {
-	refusal, refused := errors.AsType[*node.ConfigError](nodeupdate.CheckFolders(c))
+	refusal, refused := errors.AsType[*node.ConfigError](update.CheckFolders(c))
 	if !refused {
 		return nil
 	}
-	if _, err := nodeupdate.PreviewStart(c); err == nil { // a start also applies the edits of nodeos.ini
+	if _, err := update.PreviewStart(c); err == nil { // a start also applies the edits of nodeos.ini
 		return nil
 	}
 	return &config.Problem{File: c.File(), Key: refusal.Key, Message: refusal.Text, Hint: refusal.Hint}
@@ -48,7 +48,7 @@ func checkDataFolders(c *config.Config) error {
 // if config.toml is a candidate outside the home, which may come with a new nodeos.ini.
 func (p *preflight) checkTemplate(ctx context.Context) error {
 	c := p.cfg
-	certain, err := nodeupdate.CheckTemplate(ctx, c, p.now)
+	certain, err := update.CheckTemplate(ctx, c, p.now)
 	if err == nil || !certain {
 		if startErr := checkNextStart(c); startErr != nil {
 			certain = true
@@ -70,11 +70,11 @@ func (p *preflight) checkTemplate(ctx context.Context) error {
 }
 
 // checkNextStart returns the refusal of a node's first configuration, and later that of an option such as blocks-dir,
-// with which the node would miss its data. nodeupdate.CheckTemplate judges the other edits.
+// with which the node would miss its data. update.CheckTemplate judges the other edits.
 func checkNextStart(c *config.Config) error {
-	_, err := nodeupdate.PreviewStart(c)
+	_, err := update.PreviewStart(c)
 	refusal, refused := errors.AsType[*node.ConfigError](err)
-	if refused && (strings.HasSuffix(refusal.Key, "-dir") || !nodeupdate.HasConfiguration(c)) {
+	if refused && (strings.HasSuffix(refusal.Key, "-dir") || !update.HasConfiguration(c)) {
 		return refusal
 	}
 	return nil

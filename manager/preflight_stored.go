@@ -15,9 +15,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/durable"
+	"roundtable/internal/netutil"
 )
 
 // Some keys count only when a cluster is founded or joined. From then on the stored value wins, and an edit of the key
@@ -149,7 +149,7 @@ const askManagerTimeout = 5 * time.Second
 
 // askManager asks the running manager, which has locked the raft log.
 func askManager(ctx context.Context, c *config.Config) (facts storedFacts, err error) {
-	cl, err := client.New(client.Config{Servers: []string{netaddr.SocketURL(c.APISocket())}})
+	cl, err := client.New(client.Config{Servers: []string{netutil.SocketURL(c.APISocket())}})
 	if err != nil {
 		return facts, err
 	}

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/test/files"
+	"roundtable/internal/clock"
+	"roundtable/test/kit"
 )
 
 func refusedKeys(err error) (keys []string) {
@@ -125,7 +125,7 @@ func TestANameThatAnEarlierReleaseRanWithIsKept(t *testing.T) {
 	if err := PermitFounding(conf.Manager.Home); err != nil {
 		t.Fatal(err)
 	}
-	file := files.Write(t, filepath.Join(conf.Manager.Home, "config.toml"), "")
+	file := kit.WriteFile(t, filepath.Join(conf.Manager.Home, "config.toml"), "")
 	renamed, err := config.Parse(file, nil, nil, nil)
 	if err != nil {
 		t.Fatal(err)

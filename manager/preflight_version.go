@@ -10,8 +10,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
 )
 
 var errClusterTooOld = hint.With(
@@ -42,7 +42,7 @@ func (p *preflight) checkClusterVersion(ctx context.Context) error {
 }
 
 func askClusterVersion(ctx context.Context, c *config.Config) (wire.ClusterVersion, error) {
-	cl, err := client.New(client.Config{Servers: []string{netaddr.SocketURL(c.APISocket())}})
+	cl, err := client.New(client.Config{Servers: []string{netutil.SocketURL(c.APISocket())}})
 	if err != nil {
 		return wire.ClusterVersion{}, err
 	}

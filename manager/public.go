@@ -14,16 +14,15 @@ import (
 	"time"
 
 	"roundtable/api"
+	"roundtable/api/public"
 	"roundtable/chain"
-	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/offer"
-	"roundtable/internal/feature/serving"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 	"roundtable/node"
-	"roundtable/publicapi"
 )
 
 const publicCloseTimeout = 5 * time.Second
@@ -59,27 +58,27 @@ func (m *manager) publicFeature() feature {
 	}
 }
 
-func (m *manager) newPublic() *publicapi.Server {
+func (m *manager) newPublic() *public.Server {
 	c := m.cfg
-	conf := publicapi.Config{
+	conf := public.Config{
 		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Log: m.log.With(logkey.Part, "public"),
 		Running: func() bool {
 			state := m.local.Supervisor.Status().State // an adopted node counts as starting at first
 			return (state == node.StateRunning || state == node.StateStarting) && !m.isDraining()
 		},
-		Watch: func() (publicapi.Condition, <-chan struct{}) {
+		Watch: func() (public.Condition, <-chan struct{}) {
 			v, changed := m.service.verdict.Watch()
 			view, _ := m.local.Monitor.View()
-			return publicapi.Condition{Down: v.Problem, Final: view.LIB}, changed
+			return public.Condition{Down: v.Problem, Final: view.LIB}, changed
 		},
 		Fallback: func() bool {
 			v := m.service.verdict.Load()
 			return m.local.Supervisor.Status().PID != 0 && !v.yielding && !v.onOtherChain
 		},
 		Substitutes: m.substitutes,
-		Settings: func() publicapi.Settings {
+		Settings: func() public.Settings {
 			p := m.config().PublicAPI
-			return publicapi.Settings{
+			return public.Settings{
 				Paths: p.Paths, Origin: p.AllowOrigin, Headers: p.AllowHeaders, Credentials: p.AllowCredentials,
 				MaxAge: p.MaxAge.D(), MaxBody: int64(p.MaxBody), Connections: p.MaxConnections, Timeout: p.Timeout.D(),
 				Cache: int64(p.Cache), RetryTimeout: m.config().RetryTimeout(),
@@ -92,7 +91,7 @@ func (m *manager) newPublic() *publicapi.Server {
 			return producesSoon(state, c.Manager.ID, chain.SlotAt(m.opts.Now().UnixMilli()))
 		}
 	}
-	return publicapi.New(conf)
+	return public.New(conf)
 }
 
 // producesSoon reports whether a member holds the lease, and one of our windows is in progress or at most one window
@@ -109,7 +108,7 @@ const bindRetryInterval = 200 * time.Millisecond
 
 // listenPublic opens the port and returns the loop that serves it. If another process, such as the nodeos being taken
 // over, holds the port, the loop waits for it: production does not depend on the port.
-func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(context.Context) error, error) {
+func (m *manager) listenPublic(ctx context.Context, s *public.Server) (func(context.Context) error, error) {
 	listener, err := listen(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
 	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
 		return nil, err
@@ -149,7 +148,7 @@ func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error)
 	}
 }
 
-func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
+func (m *manager) publicMetrics(s *public.Server) *api.PublicAPI {
 	now := s.Metrics()
 	return &api.PublicAPI{
 		Closed: now.Closed, Connections: now.Connections, Requests: now.Requests, Seconds: now.Seconds,
@@ -159,7 +158,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 
 // substitutes returns the members that may answer a request on this member's behalf. If producing is set, the node is
 // only shedding load and still serves other requests, so a substitute only has to answer this path the same way.
-func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
+func (m *manager) substitutes(path string, producing bool) []health.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
 		return nil
@@ -178,8 +177,8 @@ func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 
 // publicAddresses returns the members' public API addresses. The holder comes last, because it is producing.
 func publicAddresses(
-	own *offer.Offer, members map[string]health.Peer, configured map[string]string, state *fsm.State,
-) (list []offer.Substitute) {
+	own *health.Offer, members map[string]health.Peer, configured map[string]string, state *fsm.State,
+) (list []health.Substitute) {
 	ids := slices.SortedFunc(maps.Keys(members), func(a, b string) int {
 		return control.CompareBool(a == state.Lease.Holder, b == state.Lease.Holder)
 	})
@@ -190,7 +189,7 @@ func publicAddresses(
 			address = net.JoinHostPort(u.Hostname(), strconv.Itoa(int(cmp.Or(theirs, own).Port)))
 		}
 		if address != "" {
-			list = append(list, offer.Substitute{Address: address, HasAllBlocks: theirs.HasBlocksOf(own)})
+			list = append(list, health.Substitute{Address: address, HasAllBlocks: theirs.HasBlocksOf(own)})
 		}
 	}
 	return list

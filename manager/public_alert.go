@@ -8,8 +8,8 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/clock"
-	"roundtable/notify"
+	"roundtable/internal/clock"
+	"roundtable/internal/notify"
 )
 
 const (

@@ -8,13 +8,12 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/offer"
 )
 
 func TestPublicAddresses(t *testing.T) {
-	own := &offer.Offer{Port: 9999, FirstBlock: 50}
+	own := &health.Offer{Port: 9999, FirstBlock: 50}
 	members, state := map[string]health.Peer{}, &fsm.State{Members: map[string]fsm.Member{}}
-	for id, o := range map[string]*offer.Offer{
+	for id, o := range map[string]*health.Offer{
 		"holder": {Port: 9999, FirstBlock: 50}, "short": {Port: 8000, FirstBlock: 51},
 		"natted": {Port: 9999, FirstBlock: 1}, "older": nil,
 	} {
@@ -23,11 +22,11 @@ func TestPublicAddresses(t *testing.T) {
 	}
 	state.Lease.Holder = "holder"
 	got := publicAddresses(own, members, map[string]string{"natted": "10.0.0.4:1"}, state)
-	want := []offer.Substitute{
+	want := []health.Substitute{
 		{Address: "short.example.org:8000"}, {Address: "10.0.0.4:1", HasAllBlocks: true},
 		{Address: "older.example.org:9999"}, {Address: "holder.example.org:9999", HasAllBlocks: true},
 	}
-	missing := slices.ContainsFunc(want, func(s offer.Substitute) bool { return !slices.Contains(got, s) })
+	missing := slices.ContainsFunc(want, func(s health.Substitute) bool { return !slices.Contains(got, s) })
 	if missing || len(got) != len(want) || got[3] != want[3] {
 		t.Errorf("got %v, want %v, with the holder last", got, want)
 	}

@@ -11,14 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/serving"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/internal/lib/textlimit"
-	"roundtable/logkey"
-	"roundtable/security"
+	"roundtable/cluster/serving"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/netutil"
+	"roundtable/internal/security"
+	"roundtable/internal/textfile"
 )
 
 // reachInterval is how often a member checks its connectivity to the other members and the chain.
@@ -81,8 +81,8 @@ func (m *manager) hasCAKey() *bool {
 	if m.cfg.Plain() || !m.cfg.TLS.Renew {
 		return nil
 	}
-	key, keyErr := textlimit.ReadFile(m.cfg.TLS.CAKey)
-	bundle, bundleErr := textlimit.ReadFile(m.cfg.TLS.CA)
+	key, keyErr := textfile.ReadBytes(m.cfg.TLS.CAKey)
+	bundle, bundleErr := textfile.ReadBytes(m.cfg.TLS.CA)
 	_, err := security.LoadCA(bundle, key)
 	isReplaced := Files(m.cfg).LastCA() == m.cfg.TLS.CAKey
 	return new(errors.Join(keyErr, bundleErr, err) == nil && !isReplaced)
@@ -90,7 +90,7 @@ func (m *manager) hasCAKey() *bool {
 
 // announcedAddress returns the address that nodeos advertises to its peers when it listens on an endpoint.
 func announcedAddress(endpoint string) string {
-	host, port, _ := netaddr.Split(endpoint)
+	host, port, _ := netutil.SplitAddress(endpoint)
 	if name, err := os.Hostname(); err == nil && (host == "" || host == "0.0.0.0" || host == "[::]") {
 		host = name
 	}

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/chain/nodeargs"
 	"roundtable/cluster/health"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 	"roundtable/node"
 )
 
@@ -34,7 +34,7 @@ type linkInput struct {
 	settings     []nodeargs.Setting
 	own          string // this member's p2p address
 	others       []memberAddress
-	names        netaddr.Names
+	names        netutil.HostNames
 }
 
 // responder identifies who responds at an address that the node dials.
@@ -115,7 +115,7 @@ func (in linkInput) answers() map[string]responder {
 	answers := map[string]responder{}
 	for _, peer := range nodeargs.Peers(in.settings) {
 		if !strings.Contains(peer, ":trx") {
-			address := netaddr.HostPort(peer)
+			address := netutil.HostPort(peer)
 			answers[address] = in.answerAt(address)
 		}
 	}
@@ -128,7 +128,7 @@ func (in linkInput) answerAt(address string) responder {
 		return byMember
 	}
 	for _, dial := range in.connections {
-		if dial.Peer == "" || netaddr.HostPort(dial.Peer) != address {
+		if dial.Peer == "" || netutil.HostPort(dial.Peer) != address {
 			continue
 		}
 		for _, c := range in.connections {
@@ -166,8 +166,8 @@ func satisfiesDial(c, dial node.Connection) bool {
 	if dial.Peer == "" || c.Peer != "" {
 		return dial.Peer != "" && c.Peer == dial.Peer
 	}
-	host, port, _ := netaddr.Split(dial.Peer)
-	announcedHost, announcedPort, _ := netaddr.Split(c.Address())
+	host, port, _ := netutil.SplitAddress(dial.Peer)
+	announcedHost, announcedPort, _ := netutil.SplitAddress(c.Address())
 	ip := net.ParseIP(c.RemoteIP)
 	sameIP := ip != nil && !ip.IsLoopback() && (ip.Equal(net.ParseIP(host)) || ip.Equal(net.ParseIP(dial.RemoteIP)))
 	return port == announcedPort && (host == announcedHost || sameIP)
@@ -178,7 +178,7 @@ func satisfiesDial(c, dial node.Connection) bool {
 type memberAddress struct {
 	id, ip, p2p string
 	announced   uint32
-	names       netaddr.Names
+	names       netutil.HostNames
 }
 
 func (a memberAddress) matches(c node.Connection) bool {
@@ -186,8 +186,8 @@ func (a memberAddress) matches(c node.Connection) bool {
 		return true
 	}
 	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
-	_, port, _ := netaddr.Split(c.Address())
-	return netaddr.HostPort(c.Address()) == a.p2p || addressTag(netaddr.HostPort(announced)) == a.announced ||
+	_, port, _ := netutil.SplitAddress(c.Address())
+	return netutil.HostPort(c.Address()) == a.p2p || addressTag(netutil.HostPort(announced)) == a.announced ||
 		(a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port))
 }
 

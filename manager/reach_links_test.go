@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 	"roundtable/node"
 )
 

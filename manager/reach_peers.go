@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/chain/nodeargs"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/clock"
+	"roundtable/internal/netutil"
 	"roundtable/node"
 )
 
@@ -22,12 +22,12 @@ const lookupInterval = time.Minute
 
 // peerBook knows which of the node's configured peers do not count for rule L7. Its readers never block.
 type peerBook struct {
-	names   atomic.Pointer[netaddr.Names]
+	names   atomic.Pointer[netutil.HostNames]
 	answers atomic.Pointer[map[string]responder] // who answered at each address in the last sample
 	ignored atomic.Pointer[map[string]bool]      // by host:port
 }
 
-func (b *peerBook) knownNames() netaddr.Names {
+func (b *peerBook) knownNames() netutil.HostNames {
 	if names := b.names.Load(); names != nil {
 		return *names
 	}
@@ -41,7 +41,7 @@ func (b *peerBook) counted(peers, unchecked []string) []string {
 	if ignored == nil {
 		return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return slices.Contains(unchecked, peer) })
 	}
-	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return (*ignored)[netaddr.HostPort(peer)] })
+	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool { return (*ignored)[netutil.HostPort(peer)] })
 }
 
 // peerFacts is what tells the members' nodes from outside peers.
@@ -50,7 +50,7 @@ type peerFacts struct {
 	own       []string // the addresses on which this node listens, and those that it announces
 	members   []string // the p2p addresses in the members' records
 	announced []uint32 // the addressTag of what each member's node announces
-	names     netaddr.Names
+	names     netutil.HostNames
 	answers   map[string]responder
 }
 
@@ -59,7 +59,7 @@ type peerFacts struct {
 func (f peerFacts) insiders(before map[string]bool) map[string]bool {
 	inside := map[string]bool{}
 	for _, peer := range f.peers {
-		address := netaddr.HostPort(peer)
+		address := netutil.HostPort(peer)
 		stillInside := before[address] && f.answers[address] != byOutsider
 		if stillInside || f.answers[address] == byMember || f.namesMember(address) {
 			inside[address] = true
@@ -88,7 +88,7 @@ func (m *manager) followPeers(ctx context.Context) {
 		facts := m.peerFacts(s)
 		addresses := slices.Concat(facts.peers, facts.own, facts.members)
 		if !slices.Equal(addresses, lookedUp) || time.Since(lookedUpAt) >= lookupInterval {
-			book.names.Store(new(netaddr.Lookup(ctx, addresses...)))
+			book.names.Store(new(netutil.Lookup(ctx, addresses...)))
 			lookedUp = addresses
 			lookedUpAt = time.Now()
 		}
@@ -137,7 +137,7 @@ func hasAllProducers(s *fsm.State, view *node.View) bool {
 func excusedPeers(unchecked, configured []string, inside map[string]bool) []string {
 	var excused []string
 	for _, peer := range unchecked {
-		if address := netaddr.HostPort(peer); slices.Contains(configured, peer) && !inside[address] {
+		if address := netutil.HostPort(peer); slices.Contains(configured, peer) && !inside[address] {
 			excused = append(excused, address)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 	"roundtable/node"
 )
 
@@ -21,8 +21,8 @@ func TestOnlyOutsidePeersCount(t *testing.T) {
 		own:       []string{"0.0.0.0:9876"},
 		members:   []string{"10.0.0.1:9876", "10.0.0.2:9876"},
 		announced: []uint32{addressTag("host3:9876")},
-		names: netaddr.Names{
-			netaddr.ThisHost: ip("192.0.2.1"), "me.example": ip("192.0.2.1"), "m2.example": ip("10.0.0.2"),
+		names: netutil.HostNames{
+			netutil.ThisHost: ip("192.0.2.1"), "me.example": ip("192.0.2.1"), "m2.example": ip("10.0.0.2"),
 			"peer.example": ip("203.0.113.9"),
 		},
 		answers: map[string]responder{"203.0.113.2:9876": byMember},

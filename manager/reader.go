@@ -8,9 +8,8 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/logkey"
-	"roundtable/manager/internal/reading"
-	"roundtable/manager/internal/reading/monitor"
+	"roundtable/internal/logkey"
+	"roundtable/manager/reading"
 )
 
 // newReading creates this member's reader. The local node is opened afterward, since it consults the reader before each
@@ -58,6 +57,6 @@ func (m *manager) readerStatus() feature {
 		if m.reading != nil {
 			status = m.reading.Status
 		}
-		return monitor.Extension(c, status)
+		return reading.Extension(c, status)
 	}}
 }

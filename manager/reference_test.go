@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api"
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // These tests compare the references with the routes, alerts and metrics of all features, which package api cannot see.

@@ -11,8 +11,8 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/logkey"
-	"roundtable/watch"
+	"roundtable/internal/logkey"
+	"roundtable/internal/watch"
 )
 
 // reloader watches config.toml while the manager runs. It reads and validates the file as a whole, with the startup

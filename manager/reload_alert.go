@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"roundtable/api"
+	"roundtable/api/alert"
 	"roundtable/api/status"
-	"roundtable/internal/feature/alert"
 )
 
 // waitingSettingsAlert lists the changed keys that have not taken effect yet, with one alert for each section.

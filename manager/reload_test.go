@@ -13,14 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/security"
-	"roundtable/test/loopback"
+	"roundtable/internal/durable"
+	"roundtable/internal/security"
+	"roundtable/test/kit"
 	"roundtable/test/noderig"
-	"roundtable/test/poll"
 )
 
 // reloading is a reloader of a real file that records its actions.
@@ -197,7 +196,7 @@ func TestReloadNoticesAMissingFileArrive(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(r.home, "s3.env"), []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	poll.True(t, 30*time.Second, "the file is noticed", r.ok.Load)
+	kit.AwaitTrue(t, 30*time.Second, "the file is noticed", r.ok.Load)
 }
 
 // TestReloadFollowsTheFile, and refuses invalid content, once per problem.
@@ -285,7 +284,7 @@ func TestRunningManagerReloads(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := fmt.Sprintf("[manager]\nid = \"w1\"\nwitness = true\napi = %q\nraft = %q\ngossip = %q\nnofailover = false\nlog_level = \"info\"\n[cluster]\nname = \"t\"\nproducers = [\"bp\"]\n[tls]\nhosts = [\"bp1.example\"]\n",
-		loopback.Address(t), loopback.Address(t), loopback.Address(t))
+		kit.LoopbackAddress(t), kit.LoopbackAddress(t), kit.LoopbackAddress(t))
 	edit := func(pairs ...string) {
 		t.Helper()
 		if err := durable.Write(filepath.Join(home, "config.toml"), []byte(strings.NewReplacer(pairs...).Replace(text))); err != nil {
@@ -362,7 +361,7 @@ func TestRunningManagerOffersWhatIsForTheNode(t *testing.T) {
 	home := r.Cfg.Manager.Home
 	text := fmt.Sprintf("sandbox = true\n[manager]\nid = \"m1\"\napi = %q\nraft = %q\ngossip = %q\n[cluster]\nname = \"t\"\nproducers = [\"bp\"]\n"+
 		"[node]\npath = %q\nhttp = %q\np2p = %q\nargs = [%q, %q, %q, %q]\nconfig_template = \"nodeos.ini\"\nstop_timeout = \"1m\"\n[upgrade]\nrollout = \"manual\"\n",
-		loopback.Address(t), loopback.Address(t), loopback.Address(t), r.Bin, r.Cfg.Node.HTTP, r.Cfg.Node.P2P, r.Cfg.Node.Args[0], r.Cfg.Node.Args[1], r.Cfg.Node.Args[2], r.Cfg.Node.Args[3])
+		kit.LoopbackAddress(t), kit.LoopbackAddress(t), kit.LoopbackAddress(t), r.Bin, r.Cfg.Node.HTTP, r.Cfg.Node.P2P, r.Cfg.Node.Args[0], r.Cfg.Node.Args[1], r.Cfg.Node.Args[2], r.Cfg.Node.Args[3])
 	edit := func(pairs ...string) { r.File("config.toml", strings.NewReplacer(pairs...).Replace(text)) }
 	edit()
 	if err := PermitFounding(home); err != nil {

@@ -8,17 +8,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/api/public"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/durable"
-	"roundtable/internal/feature/offer"
-	"roundtable/internal/feature/serving"
-	"roundtable/logkey"
-	"roundtable/manager/localnode"
+	"roundtable/cluster/serving"
+	"roundtable/internal/clock"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
+	"roundtable/internal/notify"
 	"roundtable/node"
-	"roundtable/notify"
-	"roundtable/publicapi"
+	"roundtable/node/local"
 )
 
 const (
@@ -32,10 +31,10 @@ const (
 
 // service is the serving state of a relay, or of any member with a public API. The rules are in package serving.
 type service struct {
-	public      func() *publicapi.Server // nil without a public API
-	listening   atomic.Bool              // the public API has bound its port
-	portTaken   atomic.Bool              // another process holds the port
-	offer       atomic.Pointer[offer.Offer]
+	public      func() *public.Server // nil without a public API
+	listening   atomic.Bool           // the public API has bound its port
+	portTaken   atomic.Bool           // another process holds the port
+	offer       atomic.Pointer[health.Offer]
 	verdict     notify.Value[verdict]
 	reconnected atomic.Bool // load balancers and peers have reconnected; see followReturn
 	drained     atomic.Bool // clients were sent to other members before the node stalls or stops
@@ -63,7 +62,7 @@ func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI(
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
-	m.service.offer.Store(&offer.Offer{}) // nil would mean unknown, and so a member that may have clients
+	m.service.offer.Store(&health.Offer{}) // nil would mean unknown, and so a member that may have clients
 	if m.hasClients() {
 		f.Stage = afterNode
 		f.CloseTime = time.Second
@@ -127,7 +126,7 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	return w.run, nil
 }
 
-// serviceWatcher updates the verdict and the offer.Offer (what this member provides to clients and peers).
+// serviceWatcher updates the verdict and the health.Offer (what this member provides to clients and peers).
 type serviceWatcher struct {
 	*manager
 	judge      serving.Judge
@@ -216,7 +215,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	adopted := view.HeadAt.IsZero() && st.PID != 0 && w.judge.Sync.Proven(st.StartedAt)
 	switch {
 	case st.State != node.StateRunning && (st.State != node.StateStarting || !adopted):
-		in.Down = "the node is " + localnode.StateText(st.State)
+		in.Down = "the node is " + local.StateText(st.State)
 	case !view.Running && !view.Stuck && !adopted:
 		in.Down = "HTTP does not answer"
 	case !serving.OnChain(w.chain, view.ChainID):

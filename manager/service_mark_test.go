@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 func TestAFailedWriteOfTheSyncMarkIsRepeated(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"roundtable/chain/nodefiles"
+	"roundtable/cluster/health"
 	"roundtable/config"
-	"roundtable/internal/antelope/nodehistory"
-	"roundtable/internal/feature/offer"
 	"roundtable/node"
 )
 
@@ -19,30 +19,30 @@ const offerRefreshInterval = time.Minute
 type offerReader struct {
 	state     node.State
 	readAt    time.Time
-	fromFiles offer.Offer
+	fromFiles health.Offer
 }
 
 func (r *offerReader) read(
-	c *config.Config, setup node.Setup, st node.Status, view *node.View, kept nodehistory.History,
-) *offer.Offer {
+	c *config.Config, setup node.Setup, st node.Status, view *node.View, kept nodefiles.History,
+) *health.Offer {
 	every := offerRefreshInterval
 	if r.fromFiles.KeepsHistory() && r.fromFiles.FirstHistory == 0 { // the history logs are still empty
 		every = time.Second
 	}
 	if st.State != r.state || time.Since(r.readAt) >= every {
-		n := nodehistory.Of(c.Node.ConfigDir, setup.DataDir, setup.Settings())
+		n := nodefiles.HistorySetupOf(c.Node.ConfigDir, setup.DataDir, setup.Settings())
 		r.state = st.State
 		r.readAt = time.Now()
-		r.fromFiles = offer.OfNode(n.Settings, c.Node.HTTP)
+		r.fromFiles = health.OfferOfNode(n.Settings, c.Node.HTTP)
 		r.fromFiles.FirstHistory = n.FirstBlock()
 	}
 	o := r.fromFiles
 	if _, port, err := net.SplitHostPort(c.PublicAPI.Listen); err == nil {
 		number, _ := strconv.ParseUint(port, 10, 16) // the configuration was validated
-		o.Port, o.Paths = uint16(number), offer.HashPaths(c.PublicAPI.Paths)
+		o.Port, o.Paths = uint16(number), health.HashPaths(c.PublicAPI.Paths)
 	}
 	o.FirstBlock = view.Earliest
-	if o.FirstBlock == 0 && kept.Kinds&nodehistory.BlockLog != 0 {
+	if o.FirstBlock == 0 && kept.Kinds&nodefiles.BlockLog != 0 {
 		o.FirstBlock = 1
 	}
 	return &o

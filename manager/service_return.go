@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // peerReconnectTimeout is how long peers get to reconnect to a restarted node. nodeos redials a lost peer every 30 s.

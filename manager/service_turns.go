@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/serving"
+	"roundtable/internal/clock"
 )
 
 func (m *manager) isDraining() bool {

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"roundtable/cluster/control"
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // settingsFile holds this member's settings as configured at the last start, so that the next start can tell a

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"roundtable/backup/store"
-	"roundtable/clock"
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/internal/feature/sharedconf/fields"
-	"roundtable/internal/lib/backoff"
-	"roundtable/internal/lib/panics"
+	"roundtable/cluster/sharedconf"
+	"roundtable/config"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
+	"roundtable/internal/panics"
 )
 
 // summarizeSettings keeps the digests of this member's shared settings current by polling, since their files are not
@@ -26,8 +26,8 @@ func (m *manager) summarizeSettings(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		c := m.config()
-		summary := fields.Summarize(c)
-		if state, _ := m.cluster.View(); fields.Shares(c, sharedconf.JobFiles) {
+		summary := config.SummarizeShared(c)
+		if state, _ := m.cluster.View(); config.SharesTopic(c, sharedconf.JobFiles) {
 			summarizeJobs(summary, c.Jobs.Dir, state)
 		}
 		for topic, probe := range probes {

@@ -10,14 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/cluster/sharedconf"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/internal/feature/sharedconf/fields"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/userpath"
-	"roundtable/manager/internal/jobs/action"
-	"roundtable/manager/internal/jobs/spec"
+	"roundtable/internal/fsutil"
+	"roundtable/jobs/action"
+	"roundtable/jobs/spec"
 )
 
 // movableJobs returns the jobs that any member may have to run, sorted by name.
@@ -44,7 +42,7 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 	complete := true
 	for _, job := range jobs {
 		for _, file := range spec.KeyFiles(job) {
-			key, err := fields.ReadSecret(spec.Path(dir, file))
+			key, err := config.ReadSecret(spec.Path(dir, file))
 			keys = append(keys, key)
 			complete = complete && err == nil
 		}
@@ -55,7 +53,7 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 		}
 		// Later arguments may be host-specific credentials or data.
 		if paths := scriptsOf(files[i], dir); len(paths) > 0 {
-			text, err := fields.ReadProgram(paths[0])
+			text, err := config.ReadProgram(paths[0])
 			isProgram := paths[0] == files[i].Command.Run[0] // an argument need not be a file
 			scripts = append(scripts, text)
 			complete = complete && (err == nil || !isProgram)
@@ -75,7 +73,7 @@ func scriptsOf(job spec.Job, dir string) []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(job.Command.Run, job.Command.Remove), func(arg string) bool {
-		return !userpath.InsideByLinksOfDir(dir, arg) || isUnder(arg, job.Command.Write...)
+		return !fsutil.InsideByLinksOfDir(dir, arg) || isUnder(arg, job.Command.Write...)
 	})
 }
 
@@ -151,7 +149,7 @@ func SharedJobFiles(c *config.Config) (paths []string, err error) {
 // filesInside returns those paths that are regular files in dir, spelled so that they start with dir.
 func filesInside(dir string, paths []string) (files []string) {
 	for _, path := range paths {
-		name, inside := userpath.Inside(dir, path)
+		name, inside := fsutil.Inside(dir, path)
 		if info, err := os.Stat(path); inside && err == nil && info.Mode().IsRegular() {
 			files = append(files, filepath.Join(dir, name))
 		}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"roundtable/cluster/health"
+	"roundtable/cluster/sharedconf"
 	"roundtable/fsm"
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/manager/internal/jobs/spec"
-	"roundtable/test/files"
+	"roundtable/jobs/spec"
+	"roundtable/test/kit"
 )
 
 func TestKeepRulesApplyOnlyWhenAgreed(t *testing.T) {
@@ -66,7 +66,7 @@ func TestCredentialsAreTriedWhileTheyDiffer(t *testing.T) {
 
 func TestTheSummaryCoversAJobsScript(t *testing.T) {
 	dir := t.TempDir()
-	files.Write(t, filepath.Join(dir, "feed.toml"), "[command]\nrun = ['./feed.sh']\n")
+	kit.WriteFile(t, filepath.Join(dir, "feed.toml"), "[command]\nrun = ['./feed.sh']\n")
 	jobs, refused := spec.Read(dir)
 	if len(refused) > 0 {
 		t.Fatal(refused[0])
@@ -78,9 +78,9 @@ func TestTheSummaryCoversAJobsScript(t *testing.T) {
 		return summary.Of(sharedconf.JobFiles)
 	}
 	missing := digest()
-	files.Write(t, filepath.Join(dir, "feed.sh"), "one")
+	kit.WriteFile(t, filepath.Join(dir, "feed.sh"), "one")
 	first := digest()
-	files.Write(t, filepath.Join(dir, "feed.sh"), "two")
+	kit.WriteFile(t, filepath.Join(dir, "feed.sh"), "two")
 	if second := digest(); missing != sharedconf.Missing || !first.IsHash() || first == second {
 		t.Errorf("got %d, %d and %d, want Missing and two different hashes", missing, first, second)
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // stack closes components in the reverse order of opening. Each has a name for the log and its own timeout; one that

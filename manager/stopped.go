@@ -7,7 +7,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/cluster/health"
-	"roundtable/internal/lib/panics"
+	"roundtable/internal/panics"
 )
 
 const alertFeatureStopped = "feature_stopped"

@@ -3,7 +3,7 @@ package manager
 import (
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/lib/stuck"
+	"roundtable/internal/stuck"
 )
 
 const alertWorkHangs = "work_hangs"

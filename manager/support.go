@@ -7,8 +7,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
-	"roundtable/logkey"
-	"roundtable/manager/internal/support"
+	"roundtable/internal/logkey"
+	"roundtable/manager/support"
 )
 
 // logCloseTimeout is how long an exiting manager waits for its last log lines to be saved.

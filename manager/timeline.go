@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 
 	"roundtable/chain"
-	"roundtable/durable"
-	"roundtable/logkey"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 )
 
-// timelineName is the file in the home that stores the timeline.Record.
+// timelineName is the file in the home that stores the control.Timeline.
 const timelineName = "timeline.json"
 
 // timelineFeature detects that this host, including its safety.dat, was restored from an image or VM snapshot.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"roundtable/cluster"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/durable"
+	"roundtable/internal/hint"
 )
 
 // tokensFile holds the hashes of the tokens created by init until the founder has added them to the cluster's state.

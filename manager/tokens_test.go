@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/durable"
+	"roundtable/internal/security"
 )
 
 func newInitialToken() fsm.Token {

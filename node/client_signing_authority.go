@@ -3,7 +3,7 @@ package node
 import (
 	"slices"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 // Among returns the producer's keys that are also in keys. The argument and the result use the EOS... format.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"roundtable/internal/antelope/authority"
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/authority"
+	"roundtable/chain/nodeargs"
 )
 
 // Transaction is a signed transaction in nodeos' format; node/tx creates one.

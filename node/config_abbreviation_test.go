@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // nodeos accepts any unambiguous prefix of an option, so the manager must read both forms alike.
@@ -46,7 +46,7 @@ func TestEveryOptionThatIsReadMayBeAbbreviated(t *testing.T) {
 	}
 	sparesTheState := func(args []string) bool {
 		l := DefaultLayout(t.TempDir())
-		files.Write(t, filepath.Join(l.State, "notes"), "the only copy")
+		kit.WriteFile(t, filepath.Join(l.State, "notes"), "the only copy")
 		left, err := l.protectForeignFiles(args)
 		return err != nil || len(left) < len(args)
 	}

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/netutil"
 )
 
 // MaxSocketPath is the longest path of a unix socket: sun_path has 108 bytes including the terminating NUL.
@@ -323,7 +323,7 @@ func checkHTTP(key, addr string) error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return &ConfigError{Key: key, Text: fmt.Sprintf("%q has no valid port", addr), Hint: "use a port from 1 to 65535"}
 	}
-	if !netaddr.IsLoopback(host) {
+	if !netutil.IsLoopback(host) {
 		return &ConfigError{Key: key, Text: addr + " would let anyone pause and resume this producer", Hint: "use a loopback address"}
 	}
 	return nil

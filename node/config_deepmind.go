@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // DeepMind configures a reader's node, which logs everything it executes, never signs and accepts no transactions.

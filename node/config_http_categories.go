@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/netutil"
 )
 
 // byCategory is the value of http-server-address for a node whose API is split over several addresses.
@@ -46,7 +46,7 @@ func categoryAddresses(values []string, ours string, plugins []string) ([]string
 			return nil, refuse(value, "uses the same port as "+net.JoinHostPort(other, port), hint)
 		}
 		hosts[port] = host
-		if nodeargs.Categories[i].Private && !netaddr.IsLoopback(host) {
+		if nodeargs.Categories[i].Private && !netutil.IsLoopback(host) {
 			return nil, refuse(value, "would let anyone change what this producer does", "use a loopback address or a unix socket")
 		}
 	}

@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // Setting is one `key = value` of a config.ini. Keys may repeat.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // Layer is a part of a config.ini; Name identifies it in messages.

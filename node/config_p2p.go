@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 )
 
 // p2pEndpoints returns the values of p2p-listen-endpoint and p2p-server-address. They come from the template, except
@@ -21,12 +21,12 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 	if ours == "" {
 		return all, addresses, "", nil
 	}
-	ourHost, ourPort, ourRest := netaddr.Split(ours)
+	ourHost, ourPort, ourRest := netutil.SplitAddress(ours)
 	match := endpointToReplace(all, ours)
 	if match < 0 {
 		all = append(all, ours)
 	} else {
-		_, _, rest := netaddr.Split(all[match])
+		_, _, rest := netutil.SplitAddress(all[match])
 		endpoint := ourHost + ":" + ourPort + cmp.Or(ourRest, rest)
 		if all[match] != endpoint {
 			note = fmt.Sprintf("%q is replaced by %s", all[match], endpoint)
@@ -49,23 +49,23 @@ func p2pEndpoints(endpoints, addresses []string, ours string) (all, public []str
 
 // competes reports whether two endpoints cannot both be bound. nodeos tolerates an overlap of IPv4 and IPv6.
 func competes(a, b string) bool {
-	hostA, portA, _ := netaddr.Split(a)
-	hostB, portB, _ := netaddr.Split(b)
+	hostA, portA, _ := netutil.SplitAddress(a)
+	hostB, portB, _ := netutil.SplitAddress(b)
 	hasWildcard := hostA == "0.0.0.0" || hostB == "0.0.0.0"
 	hasIPv6 := strings.Contains(hostA+hostB, ":")
-	return netaddr.Same(a, b) || (portA == portB && hasWildcard && !hasIPv6)
+	return netutil.SameAddress(a, b) || (portA == portB && hasWildcard && !hasIPv6)
 }
 
 // endpointToReplace returns the index of the endpoint that names our address, or else of the first with our port, or
 // else of the first; -1 if there is none. Transaction-only endpoints are skipped, because other members' nodes need
 // blocks.
 func endpointToReplace(endpoints []string, ours string) int {
-	_, ourPort, _ := netaddr.Split(ours)
+	_, ourPort, _ := netutil.SplitAddress(ours)
 	sameAddress := -1
 	samePort := -1
 	first := -1
 	for i, e := range slices.Backward(endpoints) {
-		_, port, rest := netaddr.Split(e)
+		_, port, rest := netutil.SplitAddress(e)
 		if slices.Contains(strings.Split(rest, ":"), "trx") {
 			continue
 		}
@@ -73,7 +73,7 @@ func endpointToReplace(endpoints []string, ours string) int {
 		if port == ourPort {
 			samePort = i
 		}
-		if netaddr.Same(e, ours) {
+		if netutil.SameAddress(e, ours) {
 			sameAddress = i
 		}
 	}
@@ -102,7 +102,7 @@ func advertisedAddresses(before, after, addresses []string) (public []string) {
 		}
 		address, ok := addressOf[e]
 		if !ok {
-			address = netaddr.Advertised(e)
+			address = netutil.Advertised(e)
 		}
 		delete(addressOf, e)
 		public = append(public, address)

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/nodefiles"
 )
 
 // Setup describes how nodeos will be started, possibly before its config.ini is written. Its methods have no side
@@ -29,7 +29,7 @@ func (s Setup) asArgs() (args []string) {
 func (s Setup) Settings() []Setting { return nodeargs.Merge(s.Config, nodeargs.Parse(s.Program.Args)) }
 
 // Layout returns the folders that the node would use.
-func (s Setup) Layout() Layout { return layoutOf(nodedirs.Of("", s.DataDir, s.Settings())) }
+func (s Setup) Layout() Layout { return layoutOf(nodefiles.DirsOf("", s.DataDir, s.Settings())) }
 
 // Spaces reports the free space on the disks that the node would use.
 func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 // provider is a signature-provider: PUBLIC_KEY=KIND:DATA.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/durable"
-	"roundtable/test/loopback"
+	"roundtable/internal/durable"
+	"roundtable/test/kit"
 )
 
 // TestNodeTakesWrittenOptions starts a nodeos, ROUNDTABLE_TEST_NODEOS or the stand-in, with lines that its manual shows: several p2p endpoints, gossip with its
@@ -21,8 +21,8 @@ import (
 func TestNodeTakesWrittenOptions(t *testing.T) {
 	bin := buildSim(t)
 	bin = cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS"), bin)
-	dir, ours, open, p2p := t.TempDir(), loopback.Address(t), loopback.Address(t), loopback.Address(t)
-	more := loopback.Address(t)
+	dir, ours, open, p2p := t.TempDir(), kit.LoopbackAddress(t), kit.LoopbackAddress(t), kit.LoopbackAddress(t)
+	more := kit.LoopbackAddress(t)
 	b := must[Built](t)(Build(Settings{HTTP: ours, P2P: p2p, AgentName: "a", Producers: []string{"prodaaaa"}, Keys: []string{devPub}, Socket: filepath.Join(dir, "gate.sock"),
 		Template: "chain-state-db-size-mb = 256\np2p-listen-endpoint = 0.0.0.0:9876:600KB/s\np2p-listen-endpoint = " + more + ":trx:1MiB/s\n" +
 			"p2p-server-address = p2p.example.org:9876\np2p-server-address = bp.example.org:9877\n" + gossip + "signature-provider = " + peerPub + "=KEY:" + peerPriv + "\n" +

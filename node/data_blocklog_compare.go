@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // maxLogHeader bounds the size of an empty block log, whose header is mostly the genesis.

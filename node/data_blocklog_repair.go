@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/chain/nodefiles"
 )
 
 // Killing nodeos in the middle of an append leaves blocks.log and blocks.index out of sync, and nodeos refuses to
@@ -37,7 +37,7 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 			return change, err
 		}
 	}
-	if err == nil && nodedirs.IsBlank(l.index()) {
+	if err == nil && nodefiles.IsBlank(l.index()) {
 		return l.rebuildIndex(head)
 	}
 	if err != nil || head.last == 0 {
@@ -71,7 +71,7 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 // logIsUnwritten reports whether an interrupted start left an empty blocks.log (fact 81). If the index has entries, the
 // log has lost blocks instead, which must not go unnoticed. On error it returns false, which keeps the log.
 func (l Layout) logIsUnwritten() bool {
-	if !nodedirs.IsBlank(l.log()) {
+	if !nodefiles.IsBlank(l.log()) {
 		return false
 	}
 	index, err := os.Stat(l.index())

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestJoinBlockLog damages the ends of a block log as a kill between two writes does.
@@ -142,7 +142,7 @@ func TestJoinBlockLogAfterAPowerLoss(t *testing.T) {
 			put(t, l, "blocks/blocks.index", index)
 			change := must[string](t)(l.JoinBlockLog())
 			wantLog, wantIndex := build(flags, blocks-c.lost)
-			if files.Read(t, l.log()) != string(wantLog) || files.Read(t, l.index()) != string(wantIndex) {
+			if kit.ReadFile(t, l.log()) != string(wantLog) || kit.ReadFile(t, l.index()) != string(wantIndex) {
 				t.Errorf("%+v, flags %x: got %q, want a sound log of %d blocks", c, flags, change, blocks-c.lost)
 			}
 		}

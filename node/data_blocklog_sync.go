@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // SyncBlocks makes the block log of a running nodeos durable, which nodeos leaves to the kernel. The blocks up to

@@ -6,7 +6,7 @@ import (
 	"math"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // smallLog returns a block log that begins at block first, and its index.
@@ -60,7 +60,7 @@ func TestABlankIndexOfANewLogIsRebuilt(t *testing.T) {
 		put(t, l, "blocks/blocks.index", make([]byte, c.indexBytes))
 		change := must[string](t)(l.JoinBlockLog())
 		wantLog, wantIndex := smallLog(1, c.want)
-		if files.Read(t, l.log()) != string(wantLog) || files.Read(t, l.index()) != string(wantIndex) {
+		if kit.ReadFile(t, l.log()) != string(wantLog) || kit.ReadFile(t, l.index()) != string(wantIndex) {
 			t.Errorf("%s: got %q, want a sound log of %d blocks", name, change, c.want)
 		}
 	}

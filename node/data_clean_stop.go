@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/logkey"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/logkey"
 )
 
 // ErrNotClean means that the node did not shut down cleanly, so a copy of its data would not start.
@@ -56,7 +56,7 @@ func (s *Supervisor) syncStoppedData() {
 	s.mu.Lock()
 	args := s.lastArgs
 	s.mu.Unlock()
-	dirs, _ := nodedirs.Load(s.cfg.ConfigDir, s.cfg.DataDir, args) // as in LayoutOf
+	dirs, _ := nodefiles.LoadDirs(s.cfg.ConfigDir, s.cfg.DataDir, args) // as in LayoutOf
 	l := layoutOf(dirs)
 	_, blocksErr := l.SyncBlocks(0)
 	paths := []string{l.chainHead(), l.forkDB(), filepath.Dir(l.forkDB()), l.State}

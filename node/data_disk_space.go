@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/backoff"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/meter"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/backoff"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/textutil"
 )
 
 // Space is the free space of a file system, and the minimum (Least) below which resource_monitor_plugin stops nodeos
@@ -34,7 +34,7 @@ func (s Space) Tight() bool { return s.Free < s.Least }
 func (s Space) String() string {
 	free := int64(min(s.Free, math.MaxInt64))
 	least := int64(min(s.Least, math.MaxInt64))
-	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
+	return fmt.Sprintf("%s has %s free, and nodeos requires %s", s.Dir, textutil.FormatSize(free), textutil.FormatSize(least))
 }
 
 // minFreeBytes is the minimum free space if nodeos is configured not to stop on a full disk. With a memory-mapped
@@ -47,7 +47,7 @@ func (s *Supervisor) Spaces() (all []Space) {
 }
 
 func (s *Supervisor) monitoredDirs() []string {
-	return nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
+	return nodefiles.DirsOf(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
 }
 
 // spacesOf returns the distinct file systems of dirs, skipping missing folders.
@@ -101,7 +101,7 @@ func (s *Supervisor) Reserved(dir string) uint64 {
 }
 
 // SameDisk reports whether two existing folders are on one file system.
-func SameDisk(a, b string) bool { return nodedirs.SameDevice(a, b) }
+func SameDisk(a, b string) bool { return nodefiles.SameDevice(a, b) }
 
 const stateGuard = "chain-state-db-guard-size-mb"
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // TestSpaces: the threshold follows the configuration, as in resource_monitor_plugin.

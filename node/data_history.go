@@ -6,15 +6,15 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"roundtable/internal/antelope/nodehistory"
+	"roundtable/chain/nodefiles"
 )
 
 // HistoryOf describes the chain history that a node stores. If the block log is unreadable, its range is unknown.
-func HistoryOf(n nodehistory.Node) nodehistory.History {
+func HistoryOf(n nodefiles.HistorySetup) nodefiles.History {
 	l := layoutOf(n.Dirs)
 	c, err := l.Holds()
 	head, _ := readLogHead(l.log()) // an unreadable header leaves the first block unknown
-	return n.Read(nodehistory.Blocks{
+	return n.Read(nodefiles.BlocksIn{
 		First: cmp.Or(c.First, head.headerFirst), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // occupy starts a process that uses the data of a node, and returns how to end it.

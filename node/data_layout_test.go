@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 func TestLayout(t *testing.T) {

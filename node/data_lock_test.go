@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/lib/hang"
+	"roundtable/internal/stuck"
 )
 
 // The file is empty while its holder rewrites it, and `kill 0` would signal the operator's own process group.
@@ -97,6 +97,6 @@ func TestTheStopLimitAppliesToAnOrphan(t *testing.T) {
 	}
 }
 
-func reapLimits(still time.Duration) hang.Limits {
-	return hang.Limits{Still: still, Whole: defaultStopLimit}
+func reapLimits(still time.Duration) stuck.HangLimits {
+	return stuck.HangLimits{Still: still, Whole: defaultStopLimit}
 }

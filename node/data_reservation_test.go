@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // TestReservation: a node waits while its data is reserved, but not for a file that a killed attach has left.

@@ -4,22 +4,22 @@ import (
 	"fmt"
 	"os"
 
-	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/hint"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/hint"
 )
 
 // createSnapshotsFolder creates an absolute snapshots-dir, or else holds the node back: nodeos would fail only after it
 // has opened its state, and be rebuilt in vain.
-func createSnapshotsFolder(dirs nodedirs.Dirs) error {
-	dir, err := nodedirs.SnapshotsToCreate(dirs)
+func createSnapshotsFolder(dirs nodefiles.Dirs) error {
+	dir, err := nodefiles.SnapshotsToCreate(dirs)
 	if err != nil {
 		why := func() string {
-			if _, err := nodedirs.SnapshotsToCreate(dirs); err != nil {
-				return hint.Format(err.Error(), nodedirs.SnapshotsHint)
+			if _, err := nodefiles.SnapshotsToCreate(dirs); err != nil {
+				return hint.Format(err.Error(), nodefiles.SnapshotsHint)
 			}
 			return ""
 		}
-		return &HeldError{Cause: CauseConfig, Text: hint.Format(err.Error(), nodedirs.SnapshotsHint), Why: why}
+		return &HeldError{Cause: CauseConfig, Text: hint.Format(err.Error(), nodefiles.SnapshotsHint), Why: why}
 	}
 	if dir == "" {
 		return nil

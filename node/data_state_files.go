@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // IsStateFile reports whether a name is one of the files that nodeos keeps in its state directory. They can be rebuilt

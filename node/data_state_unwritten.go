@@ -7,13 +7,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/chain/nodefiles"
 )
 
 // dropUnwrittenFiles deletes the small files that a power loss or a full disk left without content, and returns their
 // paths. Call it only while no nodeos is using them.
-func dropUnwrittenFiles(dirs nodedirs.Dirs) (dropped []string, err error) {
-	dropped = nodedirs.Unwritten(dirs)
+func dropUnwrittenFiles(dirs nodefiles.Dirs) (dropped []string, err error) {
+	dropped = nodefiles.Unwritten(dirs)
 	for _, path := range dropped {
 		err = errors.Join(err, os.Remove(path))
 	}

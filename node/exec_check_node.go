@@ -18,12 +18,11 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/lib/proc"
-	"roundtable/internal/lib/redact"
+	"roundtable/chain/k1"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/proc"
+	"roundtable/internal/redact"
 	"roundtable/node/gate"
-	"roundtable/node/k1"
 )
 
 const (
@@ -198,7 +197,7 @@ func (n *checkNode) gateSaw(prefix string) bool {
 
 func (n *checkNode) exitSummary() string {
 	if why := finalErrorLine(strings.Split(n.Output(), "\n")); why != "" {
-		return n.ExitText() + ": " + redact.Output(why) + trialdir.Note(n.Dir)
+		return n.ExitText() + ": " + redact.Output(why) + TrialPlaceNote(n.Dir)
 	}
 	return n.ExitText()
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/private"
-	"roundtable/test/files"
+	"roundtable/internal/child"
+	"roundtable/internal/private"
+	"roundtable/test/kit"
 )
 
 // revealing writes private output as text, like the handler of the member's own log.
@@ -31,7 +31,7 @@ func (h revealing) Handle(ctx context.Context, r slog.Record) error {
 
 func TestWhatAFailedHookPrintsIsOnlyInThePrivateLog(t *testing.T) {
 	script := "#!/bin/sh\nset -x\nLOGIN=correct-horse\necho \"$LOGIN\"\nexit $STATUS\n"
-	path := files.WriteMode(t, filepath.Join(t.TempDir(), "program"), script, 0o700)
+	path := kit.WriteFileMode(t, filepath.Join(t.TempDir(), "program"), script, 0o700)
 	for name, run := range map[string]func(*slog.Logger) error{
 		"a hook": func(log *slog.Logger) error {
 			_, err := child.Hook{Path: path, Env: []string{"STATUS=3"}, Log: log}.Run(t.Context())

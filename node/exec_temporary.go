@@ -17,10 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/genesisfile"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/lib/child"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/child"
 )
 
 // Temporary describes a nodeos that runs for one task, perhaps beside a node that signs. It gets its own folder and
@@ -35,7 +33,7 @@ type Temporary struct {
 	// Dir is a folder of the caller's, with the chain's files in Dir/data. If it is empty, each start gets a new folder
 	// in the best of Places, which is removed with the node.
 	Dir    string
-	Places []string // nil = trialdir.Places
+	Places []string // nil = TrialPlaces
 
 	// Urgent is for a short run with a time limit, which the lowest priority would miss on a busy host.
 	Urgent bool
@@ -135,15 +133,15 @@ func (t Temporary) makeDir() (string, error) {
 	case t.Dir != "":
 		return t.Dir, nil
 	case t.Places != nil:
-		return trialdir.Make(t.Places...)
+		return MakeTrialDir(t.Places...)
 	}
-	return trialdir.Make(trialdir.Places(t.Program.Home)...)
+	return MakeTrialDir(TrialPlaces(t.Program.Home)...)
 }
 
 // removeDir removes the result of makeDir, unless that is the caller's folder.
 func (t Temporary) removeDir(dir string) {
 	if t.Dir == "" {
-		_ = os.RemoveAll(dir) // trialdir.Make removes what is left
+		_ = os.RemoveAll(dir) // MakeTrialDir removes what is left
 	}
 }
 
@@ -198,7 +196,7 @@ func (n *TemporaryNode) configure(ctx context.Context) error {
 
 // startDirectly starts the node without a Supervisor.
 func (n *TemporaryNode) startDirectly() error {
-	args, err := genesisfile.Readable(slices.Concat(n.setup.Args, n.spec.Program.Args), n.configDir())
+	args, err := nodeargs.WithReadableGenesis(slices.Concat(n.setup.Args, n.spec.Program.Args), n.configDir())
 	if err != nil {
 		return err
 	}

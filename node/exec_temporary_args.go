@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // unsafeOptions are the real node's arguments that no temporary node gets, besides managedOptions and those for which

@@ -13,8 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/test/files"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // scripted returns a Temporary whose nodeos is a shell script, and the folder that its nodes' folders are made in.
@@ -38,7 +37,7 @@ func TestATemporaryNodeIsIsolatedAndLeavesNothing(t *testing.T) {
 		temporary.Program.Args = []string{"--state-dir", "/live/state", "--chain-threads=2"}
 		n := must[*TemporaryNode](t)(temporary.Start(t.Context(), func(*TemporaryNode) error { return nil }))
 		t.Cleanup(n.Close)
-		poll.True(t, time.Minute, "its output", func() bool { return strings.HasSuffix(n.Output(), "\nup") })
+		kit.AwaitTrue(t, time.Minute, "its output", func() bool { return strings.HasSuffix(n.Output(), "\nup") })
 		for text, want := range map[string]bool{
 			"made-up-token": false, "/live/state": false, "LD_MADE_UP=kept": true, "--chain-threads=2": true,
 		} {
@@ -50,7 +49,7 @@ func TestATemporaryNodeIsIsolatedAndLeavesNothing(t *testing.T) {
 		if priority, err := unix.Getpriority(unix.PRIO_PROCESS, pid); err != nil || 20-priority < wantNice {
 			t.Errorf("got nice %d (%v), want %d", 20-priority, err, wantNice)
 		}
-		if score := files.Read(t, "/proc/"+strconv.Itoa(pid)+"/oom_score_adj"); score != "1000\n" {
+		if score := kit.ReadFile(t, "/proc/"+strconv.Itoa(pid)+"/oom_score_adj"); score != "1000\n" {
 			t.Errorf("got the OOM score %q, want 1000", score)
 		}
 		n.Close()
@@ -127,7 +126,7 @@ func TestATrialStartsFromItsGenesisInAFolderOfItsOwn(t *testing.T) {
 	if !errors.Is(err, ErrTrial) || !strings.Contains(err.Error(), "--pause-on-startup --genesis-json /given.json") {
 		t.Errorf("got %v, want the arguments of a start from the given genesis alone", err)
 	}
-	if left := files.Names(t, tmp); len(left) > 0 {
+	if left := kit.FileNames(t, tmp); len(left) > 0 {
 		t.Errorf("got %q, want no folder", left)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // TrialConfig configures Trial, a test run of a temporary node.

@@ -18,9 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/child"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/internal/child"
+	"roundtable/test/kit"
 )
 
 // simChain is a producing simnodeos that is not supervised.
@@ -37,7 +36,7 @@ type simChain struct {
 // newSimChain starts one; more are options for each of its starts.
 func newSimChain(t *testing.T, bin string, more ...string) *simChain {
 	t.Helper()
-	c := &simChain{t: t, bin: bin, dir: t.TempDir(), genesis: newGenesis(t), http: loopback.Address(t)}
+	c := &simChain{t: t, bin: bin, dir: t.TempDir(), genesis: newGenesis(t), http: kit.LoopbackAddress(t)}
 	c.client = must[*Client](t)(NewClient(ClientConfig{Addr: c.http}))
 	t.Cleanup(func() { c.end(syscall.SIGKILL); c.client.Close() })
 	c.start(append([]string{"--genesis-json", c.genesis}, more...)...)
@@ -47,7 +46,7 @@ func newSimChain(t *testing.T, bin string, more ...string) *simChain {
 func (c *simChain) start(more ...string) {
 	c.t.Helper()
 	c.cmd = exec.Command(c.bin, append([]string{"--config-dir", c.dir + "/config", "--data-dir", c.dir + "/data", "-e", "--producer-name", "eosio",
-		"--signature-provider", devPub + "=KEY:" + devPriv, "--http-server-address", c.http, "--p2p-listen-endpoint", loopback.Address(c.t), "--chain-state-db-size-mb", "16",
+		"--signature-provider", devPub + "=KEY:" + devPriv, "--http-server-address", c.http, "--p2p-listen-endpoint", kit.LoopbackAddress(c.t), "--chain-state-db-size-mb", "16",
 		"--plugin", "eosio::chain_api_plugin", "--plugin", "eosio::producer_api_plugin", "--sim-calibration", "10ms"}, more...)...)
 	if err := c.cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -57,7 +56,7 @@ func (c *simChain) start(more ...string) {
 // past waits for a head above a height.
 func (c *simChain) past(num uint32) (info Info) {
 	c.t.Helper()
-	poll.True(c.t, 30*time.Second, fmt.Sprint("a block after ", num), func() bool {
+	kit.AwaitTrue(c.t, 30*time.Second, fmt.Sprint("a block after ", num), func() bool {
 		var err error
 		info, err = c.client.Info(c.t.Context())
 		return err == nil && info.HeadNum > num
@@ -69,7 +68,7 @@ func (c *simChain) past(num uint32) (info Info) {
 func (c *simChain) standsStill() {
 	c.t.Helper()
 	head, since := uint32(0), time.Now()
-	poll.True(c.t, 20*time.Second, "the head stands still", func() bool {
+	kit.AwaitTrue(c.t, 20*time.Second, "the head stands still", func() bool {
 		if info, err := c.client.Info(c.t.Context()); err != nil || info.HeadNum != head {
 			head, since = info.HeadNum, time.Now()
 		}
@@ -222,12 +221,12 @@ func TestTrialOfAHangingNode(t *testing.T) {
 		done <- err
 	}()
 	started := func() string { b, _ := os.ReadFile(dir + "/data/starts"); return string(b) }
-	poll.True(t, 10*time.Second, "nodeos has started", func() bool { return strings.HasSuffix(started(), "\n") })
+	kit.AwaitTrue(t, 10*time.Second, "nodeos has started", func() bool { return strings.HasSuffix(started(), "\n") })
 	pid, _ := strconv.Atoi(strings.Fields(started())[0])
 	if prio, err := unix.Getpriority(unix.PRIO_PROCESS, pid); err != nil || prio != 20-19 { // the system call returns 20 - nice
 		t.Error("a trial must not take the processor from a node that signs", prio, err)
 	}
-	poll.True(t, 10*time.Second, "nodeos is expendable", func() bool {
+	kit.AwaitTrue(t, 10*time.Second, "nodeos is expendable", func() bool {
 		score, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/oom_score_adj")
 		return err == nil && strings.TrimSpace(string(score)) == strconv.Itoa(child.ExpendableScore)
 	})

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/private"
+	"roundtable/internal/child"
+	"roundtable/internal/private"
 )
 
 // Volume is a driver for volume snapshots (ZFS, LVM, cloud disks), implemented by an executable that the operator

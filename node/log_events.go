@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node/internal/logline"
+	"roundtable/node/gate"
 )
 
 // EventKind is the kind of an event in nodeos' log.
@@ -76,20 +76,20 @@ func (t *timeParser) parseEvent(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
 	m := l.Message
 	switch {
-	case strings.HasPrefix(m, logline.Produced):
+	case strings.HasPrefix(m, gate.LogProduced):
 		e.Kind = EventProduced
-		return e, t.parseBlock(m[len(logline.Produced):], &e)
-	case strings.HasPrefix(m, logline.Received):
+		return e, t.parseBlock(m[len(gate.LogProduced):], &e)
+	case strings.HasPrefix(m, gate.LogReceived):
 		e.Kind = EventReceived
-		return e, t.parseBlock(m[len(logline.Received):], &e)
-	case strings.HasPrefix(m, logline.NotProducing):
+		return e, t.parseBlock(m[len(gate.LogReceived):], &e)
+	case strings.HasPrefix(m, gate.LogNotProducing):
 		e.Kind = EventNotProducing
-		e.Reason, e.Block.Slot = t.parseNotProducing(m[len(logline.NotProducing):])
+		e.Reason, e.Block.Slot = t.parseNotProducing(m[len(gate.LogNotProducing):])
 	case strings.HasPrefix(m, "Producer paused"):
 		e.Kind = EventPaused
 	case strings.HasPrefix(m, "Producer resumed"):
 		e.Kind = EventResumed
-	case strings.HasPrefix(m, logline.ForkSwitch):
+	case strings.HasPrefix(m, gate.LogForkSwitch):
 		e.Kind = EventForkSwitch
 	case strings.HasPrefix(m, "producing, fork database head at:"):
 		e.Kind = EventStaleHead

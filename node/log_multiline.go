@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/private"
-	"roundtable/internal/lib/redact"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/private"
+	"roundtable/internal/redact"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/lib/private"
+	"roundtable/internal/private"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // catcher is a slog handler that keeps messages, or blocks until it is released.
@@ -188,7 +188,7 @@ func TestPipelineFlushesTheLastMessage(t *testing.T) {
 	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
 	defer p.Close()
 	p.Line("stderr", []byte("info  2026-11-21T00:34:32.241 nodeos    main.cpp:158                  main                 ] nodeos started"))
-	poll.True(t, 5*time.Second, "the lines have arrived", func() bool {
+	kit.AwaitTrue(t, 5*time.Second, "the lines have arrived", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return len(c.got) == 1

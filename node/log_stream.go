@@ -12,7 +12,7 @@ import (
 	"time"
 	"unsafe"
 
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/redact"
 )
 
 // stream consumes the lines of one of nodeos' outputs, in order.

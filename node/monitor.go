@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/notify"
+	"roundtable/internal/notify"
 )
 
 // MonitorConfig configures a Monitor.

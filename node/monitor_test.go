@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // fakeAPI is the HTTP API of a node whose main thread can be stuck.
@@ -119,7 +119,7 @@ func newBench(t *testing.T, change func(*MonitorConfig)) *bench {
 
 func (b *bench) until(what string, cond func(*View) bool) *View {
 	b.t.Helper()
-	return poll.Watch(b.t, 10*time.Second, what, b.View, cond)
+	return kit.Watch(b.t, 10*time.Second, what, b.View, cond)
 }
 
 func TestVotersAreUnknownUnlessTheNodeAnswers(t *testing.T) {
@@ -206,7 +206,7 @@ func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
 	b.api.set(func() { b.api.chain.grow() })
 	begun := time.Now()
 	// An event within a fifth of Poll after the last poll is ignored.
-	poll.Equal(t, time.Minute, "the head", func() uint32 {
+	kit.AwaitEqual(t, time.Minute, "the head", func() uint32 {
 		b.Event(Event{Kind: EventReceived, Block: chain.Block{Num: 4}})
 		v, _ := b.View()
 		return v.Head.Num

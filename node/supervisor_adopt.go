@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/child"
-	"roundtable/logkey"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/child"
+	"roundtable/internal/logkey"
+	"roundtable/node/keeper"
 )
 
 // Kept describes the node that an earlier manager left running.

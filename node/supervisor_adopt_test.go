@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/feature/keeper"
+	"roundtable/chain/nodeargs"
+	"roundtable/node/keeper"
 )
 
 func TestANodeThatIsAdoptedOnlyToBeStoppedKeepsItsFolders(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
 )
 
 // CheckArgs rejects arguments that would override what the manager controls: the configuration files, the data

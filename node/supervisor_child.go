@@ -5,9 +5,8 @@ import (
 	"os/exec"
 	"syscall"
 
-	"roundtable/internal/antelope/nodeproc"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
+	"roundtable/node/keeper"
 )
 
 // nodeProcess is a nodeos that this process or its keeper has started.
@@ -32,7 +31,7 @@ func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.F
 		case cmd.Err != nil:
 			return nil, cmd.Err
 		case s.cfg.Keeper == nil:
-			return nodeproc.Start(cmd)
+			return keeper.StartWrapped(cmd)
 		}
 		return s.cfg.Keeper.Start(keeper.Node{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Setup: setup}, stdout, stderr)
 	})

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/lib/proc"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/proc"
 )
 
 // process identifies a process uniquely, even if its pid is reused.
@@ -86,7 +86,7 @@ func writerPID(dirs ...string) int {
 		if err != nil {
 			continue
 		}
-		inside = append(inside, nodedirs.Resolve(abs)+"/")
+		inside = append(inside, nodefiles.Resolve(abs)+"/")
 	}
 	pids, _ := proc.Default.PIDs()
 	for _, pid := range pids {

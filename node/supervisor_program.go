@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // Program describes what to run: the nodeos binary, additional arguments, and its sidecars.

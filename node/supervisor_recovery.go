@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/nodehistory"
-	"roundtable/logkey"
-	"roundtable/meter"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/logkey"
+	"roundtable/internal/textutil"
 )
 
 // This file handles unexpected exits.
@@ -84,7 +84,7 @@ func (s *Supervisor) planRecovery(p plan, exit Exit) (next plan, failure string)
 		return plan{}, err.Error()
 	case !c.Replayable() && (c.Log || !hasGenesisArg(s.program.Args)):
 		return plan{}, damage + ", and some blocks needed for a replay are missing"
-	case !HistoryOf(nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)).AllowsReplay():
+	case !HistoryOf(nodefiles.LoadHistorySetup(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)).AllowsReplay():
 		return plan{}, damage + ", and a replay from block 1 would not continue its history"
 	}
 	s.log.Warn("state is dirty, replaying blocks.log; reversible blocks come from peers", "args", replayFlag, "cause", exit.Cause)
@@ -117,7 +117,7 @@ func (s *Supervisor) backOff(ctx context.Context, exit Exit, failure string) {
 	switch rebuildDelay := budget.afterRebuilds(rebuilds, exit.rebuildTime); {
 	case exit.rebuildTime > 0 && rebuildDelay > 0:
 		wait, reason = rebuildDelay, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one is delayed by %s: %s",
-			rebuilds, meter.FormatDuration(rebuildDelay), exit)
+			rebuilds, textutil.FormatDuration(rebuildDelay), exit)
 	case failure != "":
 		wait = budget.Max
 		reason = failure + ": " + reason

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 // Budget spaces out the restarts of a node that exits on its own.

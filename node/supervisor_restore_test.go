@@ -10,16 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/durable"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/internal/durable"
+	"roundtable/test/kit"
 )
 
 // simRig is a supervisor with a simnodeos as a standby on a chain.
 func simRig(t *testing.T, c *simChain, peer string, change func(*Config)) *rig {
 	t.Helper()
-	dir, http := t.TempDir(), loopback.Address(t)
-	s := Settings{HTTP: http, P2P: loopback.Address(t), AgentName: "b", Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}
+	dir, http := t.TempDir(), kit.LoopbackAddress(t)
+	s := Settings{HTTP: http, P2P: kit.LoopbackAddress(t), AgentName: "b", Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}
 	if peer != "" {
 		s.Peers = []string{peer}
 	}
@@ -46,7 +45,7 @@ func TestRestoredNode(t *testing.T) {
 	}
 	c.past(snap.HeadNum + 1)
 	c.end(syscall.SIGTERM)
-	p2p := loopback.Address(t)
+	p2p := kit.LoopbackAddress(t)
 	stopped := t.TempDir()
 	c.copyTo(stopped, "blocks", "state")
 	c.start("--p2p-listen-endpoint", p2p)
@@ -54,7 +53,7 @@ func TestRestoredNode(t *testing.T) {
 
 	synced := func(r *rig) {
 		t.Helper()
-		poll.True(t, 20*time.Second, "the node has caught up", func() bool {
+		kit.AwaitTrue(t, 20*time.Second, "the node has caught up", func() bool {
 			info, err := r.cfg.Client.Info(t.Context())
 			return err == nil && info.ChainID == head.ChainID && info.HeadNum > head.HeadNum
 		})
@@ -149,7 +148,7 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- r.Start(t.Context(), "--snapshot", snap.Path) }()
 	memory := r.cfg.DataDir + "/state/shared_memory.bin"
-	poll.True(t, 10*time.Second, "nodeos has locked its state", func() bool {
+	kit.AwaitTrue(t, 10*time.Second, "nodeos has locked its state", func() bool {
 		_, held := lockHolderPID(memory)
 		return held
 	})
@@ -214,7 +213,7 @@ func TestSnapshotOfAStandingChain(t *testing.T) {
 	if err := c.client.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	poll.True(t, 10*time.Second, "the snapshot is listed", has(1, 0))
+	kit.AwaitTrue(t, 10*time.Second, "the snapshot is listed", has(1, 0))
 
 	if err := c.client.Pause(t.Context()); err != nil {
 		t.Fatal(err)

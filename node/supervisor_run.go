@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/lib/redact"
+	"roundtable/chain/nodeargs"
+	"roundtable/internal/redact"
 )
 
 // This file follows one nodeos process from its start to the Exit that describes its end. supervisor_spawn.go creates

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/child"
-	"roundtable/logkey"
+	"roundtable/internal/child"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // logText is a log that can be read while it is written.
@@ -114,7 +114,7 @@ func TestSidecarsLiveWithTheNode(t *testing.T) {
 	if pgid := must[int](t)(unix.Getpgid(sc.PID)); pgid != sc.PID || sc.Name != "ok" || sc.PID == st.PID {
 		t.Error("no process group of its own", pgid, sc)
 	}
-	poll.True(t, 10*time.Second, "the sidecar's output", func() bool { return strings.Contains(r.log.String(), "#27") })
+	kit.AwaitTrue(t, 10*time.Second, "the sidecar's output", func() bool { return strings.Contains(r.log.String(), "#27") })
 	if log := r.log.String(); !strings.Contains(log, `part="sidecar ok" output="hello of ok salt pepper"`) {
 		t.Error(log)
 	}
@@ -167,7 +167,7 @@ func TestSidecarThatEndsByItself(t *testing.T) {
 	if all[0].Reason != "exit code 3" || all[0].Restarts < 5 || all[0].PID != 0 || !strings.Contains(all[2].Reason, "no such file") || all[3].Reason != "no path" || all[1].Restarts != 0 {
 		t.Error(st)
 	}
-	poll.Value(t, time.Minute, "a start beyond the budget of 5", func() int { return strings.Count(r.noted(), "exits up") },
+	kit.AwaitValue(t, time.Minute, "a start beyond the budget of 5", func() int { return strings.Count(r.noted(), "exits up") },
 		func(starts int) bool { return starts > 5 })
 }
 
@@ -181,7 +181,7 @@ func TestStubbornSidecar(t *testing.T) {
 		t.Fatal(err)
 	}
 	pid := r.sidecarsAre(StateRunning).Sidecars[0].PID
-	poll.True(t, 10*time.Second, "the sidecar handles signals", func() bool { return strings.Contains(r.noted(), "up") })
+	kit.AwaitTrue(t, 10*time.Second, "the sidecar handles signals", func() bool { return strings.Contains(r.noted(), "up") })
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +203,7 @@ func TestSidecarsOfANodeThatDied(t *testing.T) {
 		t.Fatal(err)
 	}
 	st := r.sidecarsAre(StateRunning)
-	poll.True(t, 10*time.Second, "the sidecar is up", func() bool { return strings.Contains(r.noted(), "up") })
+	kit.AwaitTrue(t, 10*time.Second, "the sidecar is up", func() bool { return strings.Contains(r.noted(), "up") })
 	old, starts := st.Sidecars[0].PID, st.Starts
 	r.Kill()
 	r.until("running again", func(s Status) bool { return s.State == StateRunning && s.Starts > starts })
@@ -266,7 +266,7 @@ func TestASidecarsOutputIsPrivate(t *testing.T) {
 	p := NewPipeline(PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
 	defer p.Close()
 	p.SidecarLine("x", []byte("upload --login correct-horse\n"))
-	poll.True(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "sidecar x") })
+	kit.AwaitTrue(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "sidecar x") })
 	if got := log.String(); strings.Contains(got, "correct-horse") {
 		t.Errorf("an ordinary log has %q, want no output", got)
 	}

@@ -3,7 +3,7 @@ package node
 import (
 	"syscall"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // ReloadIfSafe sends SIGHUP, on which nodeos rereads logging.json (fact 7), unless the signal might kill the node. It

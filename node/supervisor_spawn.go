@@ -9,12 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/antelope/genesisfile"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/nodedirs"
-	"roundtable/internal/antelope/nodehistory"
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/redact"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/nodefiles"
+	"roundtable/internal/child"
+	"roundtable/internal/redact"
 )
 
 // spawn prepares the configuration and the data, and starts nodeos. drained is closed once its output has been read.
@@ -30,7 +28,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if dropped, err := layout.DropLeftovers(); err != nil || len(dropped) > 0 {
 		s.log.Info("unfinished snapshots of an earlier run deleted", "paths", dropped, "err", err)
 	}
-	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
+	history := nodefiles.LoadHistorySetup(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
 	s.repairData(layout, history.Dirs)
 	if err := createSnapshotsFolder(history.Dirs); err != nil {
 		return nil, nil, err
@@ -63,7 +61,7 @@ func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 
 // repairData repairs what a kill or a power loss may have left. A failure is only logged: nodeos then reports what it
 // cannot use.
-func (s *Supervisor) repairData(layout Layout, dirs nodedirs.Dirs) {
+func (s *Supervisor) repairData(layout Layout, dirs nodefiles.Dirs) {
 	if dropped, err := dropUnwrittenFiles(dirs); len(dropped) > 0 {
 		s.log.Warn("deleting files that nodeos left empty", "paths", dropped, "err", err)
 	}
@@ -73,7 +71,7 @@ func (s *Supervisor) repairData(layout Layout, dirs nodedirs.Dirs) {
 	if dropped, err := layout.dropUnwrittenState(); dropped {
 		s.log.Warn("deleting a state that an interrupted start left empty", "err", err)
 	}
-	if dropped, err := nodehistory.DropBadIndexes(dirs.StateHistory); len(dropped) > 0 {
+	if dropped, err := nodefiles.DropBadIndexes(dirs.StateHistory); len(dropped) > 0 {
 		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
 	}
 }
@@ -91,7 +89,7 @@ func (s *Supervisor) buildCommand(layout Layout, p plan) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	args, err = genesisfile.Readable(args, s.cfg.ConfigDir)
+	args, err = nodeargs.WithReadableGenesis(args, s.cfg.ConfigDir)
 	if err != nil {
 		return nil, err
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/lib/redact"
-	"roundtable/test/files"
+	"roundtable/internal/redact"
+	"roundtable/test/kit"
 )
 
 func TestAPasswordThatIsNewAtAStartIsHidden(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAPasswordThatIsNewAtAStartIsHidden(t *testing.T) {
 	t.Cleanup(func() { redact.Follow(func() redact.Secrets { return redact.Secrets{} }) })
 	const script = "#!/bin/sh\necho 'cannot log in with " + password + "' >&2\nexit 254\n"
 	r := newRig(t, "ok", func(c *Config) {
-		c.Path = files.WriteMode(t, filepath.Join(dir, "nodeos"), script, 0o700)
+		c.Path = kit.WriteFileMode(t, filepath.Join(dir, "nodeos"), script, 0o700)
 		c.Prepare = func(context.Context, Program) error { return os.WriteFile(settings, []byte(password), 0o600) }
 	})
 	st := r.until("nodeos exits", func(st Status) bool { return st.LastExit != nil })

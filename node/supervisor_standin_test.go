@@ -12,10 +12,9 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/durable"
+	"roundtable/internal/durable"
 	"roundtable/test/binaries"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // buildSim builds simnodeos: not for -short.
@@ -44,7 +43,7 @@ func TestWithSimnodeos(t *testing.T) {
 
 	dir := t.TempDir()
 	genesis := newGenesis(t)
-	http, p2p := loopback.Address(t), loopback.Address(t)
+	http, p2p := kit.LoopbackAddress(t), kit.LoopbackAddress(t)
 	prepare := func() error {
 		b, err := Build(Settings{HTTP: http, P2P: p2p, AgentName: "a", Template: "chain-state-db-size-mb = 64\n"})
 		if err != nil {
@@ -178,7 +177,7 @@ func TestWithSimnodeos(t *testing.T) {
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	poll.Equal(t, 5*time.Second, "lines from stdout", func() int {
+	kit.AwaitEqual(t, 5*time.Second, "lines from stdout", func() int {
 		mu.Lock()
 		defer mu.Unlock()
 		return seen["stdout"]

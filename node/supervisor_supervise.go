@@ -5,10 +5,10 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
-	"roundtable/internal/lib/hang"
-	"roundtable/logkey"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/stuck"
 )
 
 // runOutcome is what the supervisor did and saw while a nodeos ran.
@@ -35,10 +35,10 @@ type supervision struct {
 	restart     uint64 // order.restart when the node was started
 	terminating bool   // SIGTERM has been sent
 
-	stopPolling context.CancelFunc // ends pollUntilReady
-	detector    *hang.Detector     // detects a hang during startup or, after SIGTERM, during shutdown
-	checkTick   *time.Ticker       // runs while the detector is in use
-	termTick    *time.Ticker       // runs after the first SIGTERM
+	stopPolling context.CancelFunc  // ends pollUntilReady
+	detector    *stuck.HangDetector // detects a hang during startup or, after SIGTERM, during shutdown
+	checkTick   *time.Ticker        // runs while the detector is in use
+	termTick    *time.Ticker        // runs after the first SIGTERM
 
 	// The events that may come next. Each is nil while it is not awaited.
 	ready          <-chan struct{}
@@ -68,7 +68,7 @@ func (s *Supervisor) supervise(ctx context.Context, c runningNode, o order, http
 		node:        c,
 		restart:     o.restart,
 		stopPolling: stopPolling,
-		detector:    hang.NewDetector(limits, c.PID(), time.Now()),
+		detector:    stuck.NewHangDetector(limits, c.PID(), time.Now()),
 		checkTick:   time.NewTicker(pollInterval(limits.Still)),
 		termTick:    time.NewTicker(s.cfg.TermEvery),
 		ready:       ready,
@@ -197,7 +197,7 @@ func (v *supervision) terminate() {
 	v.s.log.Info("stopping the node", "pid", v.node.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 	_ = v.node.Signal(syscall.SIGTERM)
 	v.termTick.Reset(v.s.cfg.TermEvery)
-	v.detector = hang.NewDetector(t.stopLimits(), v.node.PID(), time.Now())
+	v.detector = stuck.NewHangDetector(t.stopLimits(), v.node.PID(), time.Now())
 	v.checkTick.Reset(pollInterval(t.StopTimeout))
 }
 
@@ -231,9 +231,9 @@ func (v *supervision) release() {
 }
 
 // startLimits returns the limits after which a starting node counts as hung.
-func (s *Supervisor) startLimits(c runningNode) hang.Limits {
+func (s *Supervisor) startLimits(c runningNode) stuck.HangLimits {
 	t := s.currentTuning()
-	limits := hang.Limits{Still: t.StartTimeout, Busy: maxBusyFactor * t.StartTimeout, Silent: t.StartLimit}
+	limits := stuck.HangLimits{Still: t.StartTimeout, Busy: maxBusyFactor * t.StartTimeout, Silent: t.StartLimit}
 	if c.rebuilds() {
 		limits.Still = max(limits.Still, s.cfg.ReplayTimeout)
 	}

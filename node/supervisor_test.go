@@ -18,9 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/durable"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/internal/durable"
+	"roundtable/test/kit"
 )
 
 // rig is a supervisor with a fake nodeos in its own directory.
@@ -35,7 +34,7 @@ type rig struct {
 func newDir(t *testing.T, mode string) string {
 	t.Helper()
 	dir := t.TempDir()
-	for path, text := range map[string]string{"config/config.ini": "http-server-address = " + loopback.Address(t), "data/mode": mode} {
+	for path, text := range map[string]string{"config/config.ini": "http-server-address = " + kit.LoopbackAddress(t), "data/mode": mode} {
 		if err := durable.Write(filepath.Join(dir, path), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +97,7 @@ func (r *rig) until(what string, cond func(Status) bool) Status {
 			r.t.Log(strings.Join(r.pipe.Lines(10), "\n"))
 		}
 	}()
-	return poll.Watch(r.t, 20*time.Second, what, r.Watch, cond)
+	return kit.Watch(r.t, 20*time.Second, what, r.Watch, cond)
 }
 
 func (r *rig) starts() []string {
@@ -209,7 +208,7 @@ func TestSupervisorStartsOnceWithArguments(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- r.Start(t.Context(), "--snapshot", "/s.bin") }()
 	r.until("starting", func(s Status) bool { return s.PID != 0 })
-	poll.True(t, 10*time.Second, "the node has started", func() bool { return r.starts()[0] != "" })
+	kit.AwaitTrue(t, 10*time.Second, "the node has started", func() bool { return r.starts()[0] != "" })
 	r.Kill() // not the StartTimeout
 	if err := <-started; !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "one-off arguments") {
 		t.Error(err)
@@ -289,7 +288,7 @@ func TestSupervisorStartTimeout(t *testing.T) {
 	})
 	func() {
 		defer close(log)
-		poll.True(t, time.Minute, "the node has started", func() bool { return r.starts()[0] != "" })
+		kit.AwaitTrue(t, time.Minute, "the node has started", func() bool { return r.starts()[0] != "" })
 	}()
 	st := r.until("failed", isState(StateFailed))
 	if st.LastExit.Cause != CauseStartTimeout || !st.LastExit.Suspect || st.LastExit.Signal != syscall.SIGKILL {
@@ -391,7 +390,7 @@ func TestSupervisorStopDuringStart(t *testing.T) {
 func TestSupervisorReadsAFlood(t *testing.T) {
 	r := newRig(t, "flood", nil)
 	r.until("running", isState(StateRunning))
-	poll.True(t, 10*time.Second, "20,000 lines have been read", func() bool { return r.pipe.Stats().Lines > 20000 })
+	kit.AwaitTrue(t, 10*time.Second, "20,000 lines have been read", func() bool { return r.pipe.Stats().Lines > 20000 })
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}

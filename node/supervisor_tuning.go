@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"roundtable/internal/lib/hang"
+	"roundtable/internal/stuck"
 )
 
 // Tuning holds the Supervisor settings that may change while it runs.
@@ -27,8 +27,8 @@ func (t Tuning) withDefaults() Tuning {
 }
 
 // stopLimits returns the limits after which a stopping node is killed.
-func (t Tuning) stopLimits() hang.Limits {
-	return hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}
+func (t Tuning) stopLimits() stuck.HangLimits {
+	return stuck.HangLimits{Still: t.StopTimeout, Whole: t.StopLimit}
 }
 
 // Tune replaces the whole tuning; zero fields get their defaults. A shutdown or a restart delay in progress keeps its

@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/durable"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/internal/durable"
+	"roundtable/test/kit"
 )
 
 // TestUpgradeOfAStandby changes the program of a standby next to a running producer: to another version, one that never syncs, one that
@@ -23,7 +22,7 @@ func TestUpgradeOfAStandby(t *testing.T) {
 	bin, genesis, dir := buildSim(t), newGenesis(t), t.TempDir()
 
 	// The producer, not supervised.
-	producerHTTP, producerP2P := loopback.Address(t), loopback.Address(t)
+	producerHTTP, producerP2P := kit.LoopbackAddress(t), kit.LoopbackAddress(t)
 	producer := exec.Command(bin, "--config-dir", dir+"/p", "--data-dir", dir+"/p", "-e", "--genesis-json", genesis,
 		"--producer-name", "eosio", "--signature-provider", devPub+"=KEY:"+devPriv, "--http-server-address", producerHTTP, "--p2p-listen-endpoint", producerP2P,
 		"--chain-state-db-size-mb", "16", "--plugin", "eosio::chain_api_plugin", "--plugin", "eosio::producer_api_plugin", "--sim-calibration", "10ms")
@@ -40,10 +39,10 @@ func TestUpgradeOfAStandby(t *testing.T) {
 		}
 		return info.Head()
 	}
-	poll.True(t, 20*time.Second, "the producer has made three blocks", func() bool { return head().Num > 2 })
+	kit.AwaitTrue(t, 20*time.Second, "the producer has made three blocks", func() bool { return head().Num > 2 })
 
-	http := loopback.Address(t)
-	conf := must[Built](t)(Build(Settings{HTTP: http, P2P: loopback.Address(t), AgentName: "b", Peers: []string{producerP2P}, Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}))
+	http := kit.LoopbackAddress(t)
+	conf := must[Built](t)(Build(Settings{HTTP: http, P2P: kit.LoopbackAddress(t), AgentName: "b", Peers: []string{producerP2P}, Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}))
 	if err := durable.Write(dir+"/config/config.ini", conf.Text); err != nil {
 		t.Fatal(err)
 	}

@@ -3,14 +3,14 @@ package node
 import (
 	"syscall"
 
-	"roundtable/internal/antelope/nodeproc"
+	"roundtable/node/keeper"
 )
 
 // wrapperBypass is a nodeProcess that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
 // wrappers, but a keeper from an older release may not.
 type wrapperBypass struct {
 	nodeProcess
-	bypass nodeproc.Bypass
+	bypass keeper.BypassWrapper
 }
 
 func (u *wrapperBypass) Signal(sig syscall.Signal) error {
@@ -42,7 +42,7 @@ func wrapperProblem(child, found int) string {
 
 // locate records the pid of nodeos itself instead of its wrapper's. It returns that pid, or 0 if not found.
 func (s *Supervisor) locate(c nodeProcess) int {
-	pid := nodeproc.Find(c.PID())
+	pid := keeper.FindWrappedNode(c.PID())
 	if pid != 0 && pid != s.Status().PID {
 		s.recordPID(pid)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // wrappedRig runs nodeosUnderTest through a script, in which NODEOS stands for the whole command.

@@ -14,10 +14,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/manager/announce"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -73,7 +73,7 @@ func startOnCall(t *testing.T) *onCall {
 	o := &onCall{sandbox: b, chat: newChat(t), m1: b.Get("m1"), m2: b.Get("m2"), m3: b.Get("m3")}
 	t.Cleanup(func() { o.chat.log(t) })
 	b.Configure(nil, func(m *drill.Member) string {
-		files.Write(t, filepath.Join(m.Home, "webhook"), o.chat.URL+"\n")
+		kit.WriteFile(t, filepath.Join(m.Home, "webhook"), o.chat.URL+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n[lease]\nslots = 12\n"
 	})
 	for _, m := range b.Members { // so that a busy machine does not move the roles
@@ -214,7 +214,7 @@ func (o *onCall) wantAtMost(most int, which string, messages []announce.Message)
 	if len(messages) <= most {
 		return
 	}
-	var causes []excuse.Period
+	var causes []stall.Period
 	var titles []string
 	for _, m := range messages {
 		causes = append(causes, causeOf(o.T, m))

@@ -17,10 +17,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/manager/announce"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // chat is a service that messages are posted to.
@@ -53,10 +53,10 @@ func (c *chat) messages() []announce.Message {
 }
 
 // onsets returns when the events of a message began. That of missed slots is only known to a window.
-func onsets(t *testing.T, m announce.Message) (periods []excuse.Period) {
+func onsets(t *testing.T, m announce.Message) (periods []stall.Period) {
 	t.Helper()
 	for _, e := range m.Events {
-		p := excuse.At(box.ParseTime(t, cmp.Or(e.Since, m.At)))
+		p := stall.At(box.ParseTime(t, cmp.Or(e.Since, m.At)))
 		if e.Code == wire.AlertSlotsMissed {
 			p.To = p.To.Add(box.WindowTime)
 		}
@@ -66,13 +66,13 @@ func onsets(t *testing.T, m announce.Message) (periods []excuse.Period) {
 }
 
 // causeOf returns when a stall may have caused a message: at the start of one of its events, or else when it was sent.
-func causeOf(t *testing.T, m announce.Message) excuse.Period {
+func causeOf(t *testing.T, m announce.Message) stall.Period {
 	t.Helper()
 	periods := onsets(t, m)
 	if i := slices.IndexFunc(periods, box.Stalled); i >= 0 {
 		return periods[i]
 	}
-	return excuse.At(box.ParseTime(t, m.At))
+	return stall.At(box.ParseTime(t, m.At))
 }
 
 // TestPeopleAreTold: the holder, which is also the member that tells, is killed. Exactly one message tells of the failover and names it; a second one says
@@ -83,7 +83,7 @@ func TestPeopleAreTold(t *testing.T) {
 	c := newChat(t)
 	const secret = "hook/s3cr3t-t0k3n"
 	b.Configure(nil, func(m *drill.Member) string {
-		files.Write(t, filepath.Join(m.Home, "webhook"), c.URL+"/"+secret+"\n")
+		kit.WriteFile(t, filepath.Join(m.Home, "webhook"), c.URL+"/"+secret+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n"
 	})
 	b.Up()
@@ -92,7 +92,7 @@ func TestPeopleAreTold(t *testing.T) {
 	count := func(want int) {
 		t.Helper()
 		if got := c.messages(); len(got) != want {
-			var events []excuse.Period
+			var events []stall.Period
 			for _, m := range got {
 				events = append(events, causeOf(t, m))
 			}

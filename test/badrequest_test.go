@@ -21,10 +21,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
-	"roundtable/security"
+	"roundtable/drill/stall"
+	"roundtable/internal/security"
 	"roundtable/test/box"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 const (
@@ -40,7 +40,7 @@ type bad struct {
 	want   []int // statuses; empty: HTTP itself is broken, and any 4xx or a closed connection is acceptable
 	hold   bool  // the connection stays open afterwards: the server must time out
 	answer string
-	period excuse.Period // from the request to the end of its answer
+	period stall.Period // from the request to the end of its answer
 }
 
 // TestBadRequests sends 1,000 bad requests to real managers with TLS and tokens: each is refused with a 4xx, nothing changes, no secret is
@@ -50,7 +50,7 @@ func TestBadRequests(t *testing.T) {
 	s := layOutSecured(t, drill.Options{})
 	s.start()
 	before := s.standing()
-	g := &generator{rand: rand.New(rand.NewPCG(badSeed, seed.Get(t)-seed.Default)), s: s}
+	g := &generator{rand: rand.New(rand.NewPCG(badSeed, kit.Seed(t)-kit.DefaultSeed)), s: s}
 	list := make([]*bad, badRequests)
 	for i := range list {
 		list[i] = g.next(i)
@@ -88,7 +88,7 @@ func TestBadRequests(t *testing.T) {
 			broken[status]++
 			continue // refused by net/http before it became a request; it answers other transfer encodings and versions with 501 and 505
 		case status == http.StatusServiceUnavailable: // an election
-			box.ErrorUnlessStalledAt(t, []excuse.Period{b.period}, "request %d (%s): %s", i, b.kind, b.answer)
+			box.ErrorUnlessStalledAt(t, []stall.Period{b.period}, "request %d (%s): %s", i, b.kind, b.answer)
 			continue
 		case !slices.Contains(b.want, status):
 			t.Errorf("request %d (%s): status %d, want %v\n%.300q\n%s", i, b.kind, status, b.want, b.text, b.answer)
@@ -187,14 +187,14 @@ func (s *secured) standing() map[string]standing {
 }
 
 // newEvents returns when the events happened that were added to the members' histories.
-func newEvents(t *testing.T, before, after map[string]standing) (events []excuse.Period) {
+func newEvents(t *testing.T, before, after map[string]standing) (events []stall.Period) {
 	t.Helper()
 	for id, now := range after {
 		for _, e := range now.Failover.History {
 			if slices.Contains(before[id].Failover.History, e) {
 				continue
 			}
-			p := excuse.At(box.ParseTime(t, e.At))
+			p := stall.At(box.ParseTime(t, e.At))
 			if e.Since != "" {
 				p.From = box.ParseTime(t, e.Since)
 			} else if strings.HasPrefix(e.Kind, "round.") { // recorded after the window

@@ -20,9 +20,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/internal/feature/finalizerkey"
+	"roundtable/node/finalizer"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -131,7 +131,7 @@ func (c chores) trustCAs() {
 }
 
 func (c chores) copyCAKey() {
-	key := files.Write(c.T, filepath.Join(c.T.TempDir(), "ca.key"), files.Read(c.T, c.m1.Files().CAKey))
+	key := kit.WriteFile(c.T, filepath.Join(c.T.TempDir(), "ca.key"), kit.ReadFile(c.T, c.m1.Files().CAKey))
 	c.on(c.m2, "home", "put", key, "tls/")
 }
 
@@ -235,7 +235,7 @@ func (c chores) replaceHost() {
 	c.reboot(c.m1)
 	c.on(m3, "handoff", m3.ID, "--wait")
 	c.Eventually(time.Minute, "a block from the new host", func(context.Context) error {
-		if files.Read(t, filepath.Join(m3.Home, "ledger.jsonl")) == "" {
+		if kit.ReadFile(t, filepath.Join(m3.Home, "ledger.jsonl")) == "" {
 			return errors.New("its ledger is empty")
 		}
 		return nil
@@ -288,8 +288,8 @@ func (c chores) changeSigningKey() {
 // generateFinalizerKey does what init --start does, which needs systemd, and registers the key.
 func (c chores) generateFinalizerKey(m *drill.Member) string {
 	c.T.Helper()
-	box.Must(c.T, finalizerkey.Generate(m.Home))
-	generated, _ := finalizerkey.Generated(m.Home)
+	box.Must(c.T, finalizer.Generate(m.Home))
+	generated, _ := finalizer.Generated(m.Home)
 	c.editFinalizers(func(text string) string { return text + "+registered " + c.Producer + " " + generated.Key + "\n" })
 	return generated.Key
 }
@@ -297,7 +297,7 @@ func (c chores) generateFinalizerKey(m *drill.Member) string {
 // editFinalizers changes the stand-in's system contract.
 func (c chores) editFinalizers(edit func(string) string) {
 	file := filepath.Join(c.Dir, "finalizers")
-	files.Write(c.T, file+".edited", edit(files.Read(c.T, file)))
+	kit.WriteFile(c.T, file+".edited", edit(kit.ReadFile(c.T, file)))
 	box.Must(c.T, os.Rename(file+".edited", file))
 }
 
@@ -317,7 +317,7 @@ func (c chores) changeFinalizerKey() {
 	old := c.View().FinalizerKeys[m3.ID][0]
 
 	c.activateFinalizer(c.m1)
-	setup.Save(c.T, filepath.Join(m3.Home, finalizerkey.File), finalizerkey.RetireLine(old)+"\n")
+	setup.Save(c.T, filepath.Join(m3.Home, finalizer.File), finalizer.RetireLine(old)+"\n")
 	next := c.generateFinalizerKey(m3)
 	c.Eventually(2*time.Minute, "the node runs with the new key alone", func(ctx context.Context) error {
 		o, err := c.Overview(ctx)

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 var joinString = regexp.MustCompile(`rtj1_\S+`)
@@ -30,7 +30,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	ca, one, two := security.InHome(s.Members[0].Home).CA, s.Members[0], s.Members[1]
 	for role, token := range s.tokens {
 		file := filepath.Join(t.TempDir(), "token")
-		files.Write(t, file, token+"\n")
+		kit.WriteFile(t, file, token+"\n")
 		c.want(0, fmt.Sprintf("context add %s --server %s,%s --ca %s --token-file %s", role, one.API, two.API, ca, file), "added")
 	}
 	c.want(0, "context use operate", "current")

@@ -18,7 +18,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
 )
 
@@ -91,7 +91,7 @@ func TestEveryCommand(t *testing.T) {
 		c.want(0, line+" --output yaml --server "+third.API, "")
 	}
 	box.Eventually(t, 20*time.Second, "everybody to vote", func(context.Context) error {
-		return box.CheckNoAlerts(t, c.want(0, "status", ""), func() []excuse.Period {
+		return box.CheckNoAlerts(t, c.want(0, "status", ""), func() []stall.Period {
 			round, err := holder.APIClient().Round(t.Context())
 			box.Must(t, err)
 			return box.MissedSlots(round)

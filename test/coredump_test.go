@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/lib/proc"
-	"roundtable/security"
+	"roundtable/internal/proc"
+	"roundtable/internal/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // nobody is the user for the manager in TestNoCoreDump if the test runs as root, because root may read all memory.
@@ -37,7 +37,7 @@ func newUser(t *testing.T) user {
 	dir, err := os.MkdirTemp("", "rt-user-")
 	box.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	files.WriteMode(t, filepath.Join(dir, "roundtable"), files.Read(t, filepath.Join(built, "roundtable")), 0o755)
+	kit.WriteFileMode(t, filepath.Join(dir, "roundtable"), kit.ReadFile(t, filepath.Join(built, "roundtable")), 0o755)
 	if os.Getuid() == 0 {
 		box.Must(t, os.Chown(dir, nobody, nobody))
 	}
@@ -139,7 +139,7 @@ func TestNoCoreDump(t *testing.T) {
 	if !strings.Contains(out.String(), "SIGABRT") {
 		t.Errorf("it did not end by SIGABRT: %s", out)
 	}
-	gossip := files.Read(t, security.InHome(filepath.Join(u.dir, "home")).GossipKey)
+	gossip := kit.ReadFile(t, security.InHome(filepath.Join(u.dir, "home")).GossipKey)
 	for _, text := range append(strings.Fields(tokens), strings.TrimSpace(gossip)) {
 		if (strings.HasPrefix(text, "rt1_") || len(text) == 44) && strings.Contains(out.String(), text) {
 			t.Error("what it says of its end holds a secret")
@@ -166,7 +166,7 @@ func (u user) start(line string) (*exec.Cmd, *bytes.Buffer) {
 // coreLimit returns a process's soft and hard limits for core dumps.
 func coreLimit(t *testing.T, pid int) string {
 	t.Helper()
-	limits := files.Read(t, filepath.Join("/proc", strconv.Itoa(pid), "limits"))
+	limits := kit.ReadFile(t, filepath.Join("/proc", strconv.Itoa(pid), "limits"))
 	for line := range strings.Lines(limits) {
 		if rest, ok := strings.CutPrefix(line, "Max core file size"); ok {
 			f := strings.Fields(rest)

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	nodekeeper "roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
+	nodekeeper "roundtable/node/keeper"
 	"roundtable/test/box"
 )
 

@@ -17,7 +17,7 @@ func parseProduct(t *testing.T) map[string]*ast.File {
 	all := map[string]*ast.File{}
 	for _, s := range sources(t) {
 		isIn := func(folder string) bool { return within(s.dir, folder) }
-		isTool := slices.ContainsFunc([]string{"test", "drill", "cmd/simnodeos", "docs", "packaging"}, isIn)
+		isTool := slices.ContainsFunc([]string{"test", "drill", "cmd/simnodeos", "docs", "deploy"}, isIn)
 		if s.isTest || isTool || strings.HasSuffix(s.dir, "test") {
 			continue
 		}
@@ -137,7 +137,7 @@ func TestListenersOutlastAFailedAccept(t *testing.T) {
 				accepts = true
 			}
 		}
-		if accepts && !retries && !within(name, "internal/lib/accept") && !slices.Contains(wrappedByCaller, name) {
+		if accepts && !retries && !within(name, "internal/netutil") && !slices.Contains(wrappedByCaller, name) {
 			t.Errorf("%s accepts connections without accept.Retrying", name)
 		}
 	}

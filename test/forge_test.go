@@ -10,7 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
 	"roundtable/test/stranger"
 )
@@ -47,7 +47,7 @@ func TestForgedLine(t *testing.T) {
 		asked := time.Now()
 		now, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
 		if err != nil || now != refused {
-			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(checked)}, "refused %v before and %v after, %v", refused, now, err)
+			box.ErrorUnlessStalledAt(t, []stall.Period{box.Since(checked)}, "refused %v before and %v after, %v", refused, now, err)
 		}
 		if err == nil {
 			refused, checked = now, asked

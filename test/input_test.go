@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // command runs the binary to completion and returns its exit code and complete output.
@@ -83,9 +83,9 @@ func TestRefusedStart(t *testing.T) {
 		{"loose permissions", func(t *testing.T, b *sandbox, _ *drill.Member) {
 			box.Must(t, os.Chmod(b.KeyFile(), 0o644))
 		}, []string{"signer.key_file", "chmod 600"}},
-		{"not a key", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), secret[:40]+"\n") }, []string{"producer.key", "line 1"}},
-		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
-		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
+		{"not a key", func(t *testing.T, b *sandbox, _ *drill.Member) { kit.WriteFile(t, b.KeyFile(), secret[:40]+"\n") }, []string{"producer.key", "line 1"}},
+		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { kit.WriteFile(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
+		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { kit.WriteFile(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
 		{"no key file", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			box.EditConfig(t, m, map[string]string{`key_file = .*`: `key_file = "nowhere"`})
 		}, []string{"signer.key_file", "no such file"}},
@@ -93,7 +93,7 @@ func TestRefusedStart(t *testing.T) {
 		{"raft port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "raft")) }, []string{"raft", "in use"}},
 		{"gossip port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "gossip")) }, []string{"gossip", "in use"}},
 		{"a key in the template", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			files.Write(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
+			kit.WriteFile(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
 			box.EditConfig(t, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"template.ini\""})
 		}, []string{"signature-provider", "would bypass the gate", "[signer]"}},
 		{"a key in the arguments", func(t *testing.T, _ *sandbox, m *drill.Member) {
@@ -108,7 +108,7 @@ func TestRefusedStart(t *testing.T) {
 			b := layOut(t, drill.Options{Managers: 1})
 			m := b.Members[0]
 			c.spoil(t, b, m)
-			before := files.Tree(t, b.Dir)
+			before := kit.FileTree(t, b.Dir)
 			code, out := command(t, "run", "--home", m.Home)
 			if code != 1 {
 				t.Errorf("exit code %d", code)
@@ -121,7 +121,7 @@ func TestRefusedStart(t *testing.T) {
 			if strings.Contains(out, secret[:40]) {
 				t.Error("the private key was printed")
 			}
-			after := files.Tree(t, b.Dir)
+			after := kit.FileTree(t, b.Dir)
 			for file, text := range before {
 				if filepath.Base(file) == "found" && c.name == "gossip port in use" {
 					continue // the group was founded before the refusal and exists at the next start: the permission is used up
@@ -243,7 +243,7 @@ func TestWrongKey(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	wrong := b.Members[0]
 	secret, _ := newKey(t)
-	files.Write(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
+	kit.WriteFile(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
 	box.EditConfig(t, wrong, map[string]string{`key_file = .*`: `key_file = "wrong.key"`})
 	box.Must(t, b.Start())
 	var o drill.Overview

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
 )
 

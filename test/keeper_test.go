@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -47,7 +47,7 @@ func TestTheKeeper(t *testing.T) {
 	box.Must(t, syscall.Kill(first, syscall.SIGKILL))
 	log := filepath.Join(m.Home, "manager.log")
 	b.Eventually(20*time.Second, "several managers that cannot start", func(context.Context) error {
-		if strings.Count(files.Read(t, log), "the manager has ended") < 4 {
+		if strings.Count(kit.ReadFile(t, log), "the manager has ended") < 4 {
 			return errors.New("too few")
 		}
 		return nil
@@ -67,7 +67,7 @@ func TestTheKeeper(t *testing.T) {
 		t.Fatal(out)
 	}
 	expect("the rollout", false)
-	if strings.Contains(files.Read(t, log), "cause=dirty") {
+	if strings.Contains(kit.ReadFile(t, log), "cause=dirty") {
 		t.Error("the state was dirty")
 	}
 	b.CheckSlots(true)
@@ -79,7 +79,7 @@ func TestANewBootstrapSourceLeavesARunningNodeAlone(t *testing.T) {
 	m := b.Get(b.View().Holder())
 	nodes := b.NodePIDs()
 	path := filepath.Join(m.Home, "config.toml")
-	files.Write(t, path, files.Read(t, path)+"\n[bootstrap]\nsnapshot = \"other.bin\"\n")
+	kit.WriteFile(t, path, kit.ReadFile(t, path)+"\n[bootstrap]\nsnapshot = \"other.bin\"\n")
 	code, out := command(t, "reload", "--home", m.Home)
 	if code != 0 || !strings.Contains(out, "roundtable backup restore --snapshot") {
 		t.Errorf("got exit code %d and %q, want a reload that names the request to replace data", code, out)

@@ -9,13 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
-	"roundtable/node/k1"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/keosd"
-	"roundtable/test/loopback"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -26,9 +25,9 @@ func TestKeysInKeosd(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	key, err := k1.ParsePrivate(strings.TrimSpace(setup.Load(t, b.KeyFile())))
 	box.Must(t, err)
-	signers := map[string]*keosd.Server{}
+	signers := map[string]*fakes.Keosd{}
 	for _, m := range b.Members {
-		k := keosd.New(t, loopback.Address(t))
+		k := fakes.NewKeosd(t, kit.LoopbackAddress(t))
 		k.Import("bp", key)
 		k.Start()
 		signers[m.ID] = k
@@ -60,8 +59,8 @@ func TestKeysInKeosd(t *testing.T) {
 	b.AwaitOtherHolder(holder.ID)
 	failover := box.Since(stopped)
 	fit(holder, "start it, or correct signer.url")
-	if log := files.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
-		box.ErrorUnlessStalledAt(t, []excuse.Period{failover}, "%s kept the lease after its signer had refused", holder.ID)
+	if log := kit.ReadFile(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
+		box.ErrorUnlessStalledAt(t, []stall.Period{failover}, "%s kept the lease after its signer had refused", holder.ID)
 	}
 	signers[holder.ID].Start()
 	signers[holder.ID].Unlock("bp")

@@ -12,8 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/sample"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 // recoverTime is the limit after a process's restart for having exactly one lease holder and no running operation.
@@ -86,7 +85,7 @@ func TestKillAtEveryStep(t *testing.T) {
 	t.Parallel()
 	full := os.Getenv("ROUNDTABLE_FULL") != ""
 	cells := matrix(full)
-	random := rand.New(rand.NewPCG(seed.Get(t), 0))
+	random := rand.New(rand.NewPCG(kit.Seed(t), 0))
 	n := 6
 	if full {
 		n = 60
@@ -99,7 +98,7 @@ func TestKillAtEveryStep(t *testing.T) {
 		}
 		cells = append(cells, c)
 	}
-	cells = sample.Of(t, "kills", cells)
+	cells = kit.Sample(t, "kills", cells)
 	t.Logf("%d kills", len(cells))
 	const boxes = 3
 	for i := range min(boxes, len(cells)) {

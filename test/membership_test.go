@@ -13,7 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestMembersMove changes the raft, gossip and API addresses of a standby, then the lease holder, then the leader, with an orderly restart:
@@ -118,10 +118,10 @@ func TestVotes(t *testing.T) {
 	suffrage("out")
 	b.Stop(m3)
 	file := filepath.Join(m3.Home, "manager.log")
-	before := files.Read(t, file)
+	before := kit.ReadFile(t, file)
 	b.startMember(m3)
 	box.Eventually(t, 30*time.Second, "m3 is told why", func(context.Context) error {
-		if !strings.Contains(files.Read(t, file)[len(before):], "an operator removed you") {
+		if !strings.Contains(kit.ReadFile(t, file)[len(before):], "an operator removed you") {
 			return errors.New("nothing of it in its log")
 		}
 		return nil

@@ -14,7 +14,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // notices are a manager's messages to the service manager, unchanged.
@@ -94,7 +94,7 @@ func TestServiceManager(t *testing.T) {
 
 	node, err := b.NodePID(m)
 	box.Must(t, err)
-	s := files.Read(t, filepath.Join("/proc", strconv.Itoa(node), "environ"))
+	s := kit.ReadFile(t, filepath.Join("/proc", strconv.Itoa(node), "environ"))
 	if !strings.Contains(s, "PATH=") || strings.Contains(s, "NOTIFY_SOCKET") || strings.Contains(s, "WATCHDOG_") {
 		t.Errorf("the node's environment is %q", s)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestPowerLossOnARealNode cuts the power of all members at once, several times. Their nodes were started from a chain snapshot, so they
@@ -45,7 +45,7 @@ func (b *sandbox) fromSnapshot() {
 	s, err := b.chainOf(b.Members[0]).CreateSnapshot(b.T.Context())
 	box.Must(b.T, err)
 	file := filepath.Join(b.Dir, "snapshot.bin")
-	files.Copy(b.T, s.Path, file)
+	kit.CopyFiles(b.T, s.Path, file)
 	box.Must(b.T, b.Remember(b.T.Context()))
 	for _, m := range b.Members {
 		box.EditConfig(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})

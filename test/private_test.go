@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // mayReveal are the files that may unwrap a private.Output. Each writes it to a private file on the member's host, or
 // shows it to that host's operator.
 var mayReveal = []string{
-	"internal/feature/jobs/runner/logs.go",
-	"internal/lib/private/private.go",
+	"jobs/runner/logs.go",
+	"internal/private/private.go",
 	"manager/announce/trial.go",
-	"manager/internal/jobs/action/data.go", // the output is an action's data, by the job's design
-	"manager/internal/jobs/jobapi/logs.go",
-	"manager/internal/support/log.go",
+	"jobs/action/data.go", // the output is an action's data, by the job's design
+	"jobs/api_logs.go",
+	"manager/support/log.go",
 }
 
 func TestWhoMayRevealPrivateOutput(t *testing.T) {
@@ -25,7 +25,7 @@ func TestWhoMayRevealPrivateOutput(t *testing.T) {
 		if s.isTest {
 			continue
 		}
-		reveals := strings.Contains(files.Read(t, filepath.Join("..", s.file)), ".Reveal")
+		reveals := strings.Contains(kit.ReadFile(t, filepath.Join("..", s.file)), ".Reveal")
 		if allowed := slices.Contains(mayReveal, s.file); reveals != allowed {
 			t.Errorf("%s calls Reveal: %t, but is listed in mayReveal: %t", s.file, reveals, allowed)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // recovers runs `roundtable recover` on a member's home and returns its exit code and complete output.
@@ -26,7 +26,7 @@ func (b *sandbox) recovers(m *drill.Member, args ...string) (int, string) {
 func (b *sandbox) ended(m *drill.Member, text string) {
 	b.T.Helper()
 	b.AwaitExit(m)
-	log := files.Read(b.T, filepath.Join(m.Home, "manager.log"))
+	log := kit.ReadFile(b.T, filepath.Join(m.Home, "manager.log"))
 	if tail := log[max(0, len(log)-4000):]; !strings.Contains(tail, text) {
 		b.T.Errorf("%s does not say %q at its end:\n%s", m.ID, text, tail)
 	}

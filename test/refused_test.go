@@ -14,9 +14,9 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/durable"
+	"roundtable/internal/security"
 	"roundtable/test/box"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // playReportedOutage freezes all nodes until the chat's last message tells of the outage, and awaits the all-clear.
@@ -41,7 +41,7 @@ func (b *sandbox) addChat() *chat {
 	c := newChat(b.T)
 	b.T.Cleanup(func() { c.log(b.T) })
 	b.Configure(nil, func(m *drill.Member) string {
-		files.Write(b.T, filepath.Join(m.Home, "webhook"), c.URL+"\n")
+		kit.WriteFile(b.T, filepath.Join(m.Home, "webhook"), c.URL+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n"
 	})
 	return c
@@ -51,6 +51,6 @@ func (b *sandbox) addChat() *chat {
 func (c *chat) checkSilent(t *testing.T) {
 	t.Helper()
 	for _, m := range c.messages() {
-		box.ErrorUnlessStalledAt(t, []excuse.Period{causeOf(t, m)}, "got the message %q, want none", m.Text)
+		box.ErrorUnlessStalledAt(t, []stall.Period{causeOf(t, m)}, "got the message %q, want none", m.Text)
 	}
 }

@@ -14,9 +14,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestRollsFromTheNewestRelease reloads one manager at a time, from the release to this build, back, and forward again.
@@ -32,7 +32,7 @@ func TestRollsFromTheNewestRelease(t *testing.T) {
 	current := filepath.Join(built, "roundtable")
 	b := layOut(t, drill.Options{Savanna: true, Secure: true, Readers: 1})
 	for _, m := range b.Managers() {
-		m.Program = files.WriteMode(t, filepath.Join(t.TempDir(), "roundtable"), files.Read(t, old), 0o755)
+		m.Program = kit.WriteFileMode(t, filepath.Join(t.TempDir(), "roundtable"), kit.ReadFile(t, old), 0o755)
 		box.EditConfig(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
 	}
 	// The two programs have different defaults for this key, which would restart the reader's node.
@@ -81,7 +81,7 @@ func (b *sandbox) reloadInto(program string, members ...*drill.Member) {
 	b.T.Helper()
 	nodes := b.NodePIDs()
 	for _, m := range members {
-		next := files.WriteMode(b.T, m.Program+".new", files.Read(b.T, program), 0o755)
+		next := kit.WriteFileMode(b.T, m.Program+".new", kit.ReadFile(b.T, program), 0o755)
 		box.Must(b.T, os.Rename(next, m.Program))
 		if code, out := command(b.T, "reload", "--home", m.Home); code != 0 || strings.Contains(out, "has changed") {
 			b.T.Fatalf("reload of %s: got exit code %d and %q, want success and no change", m.ID, code, out)
@@ -100,7 +100,7 @@ func (b *sandbox) checkAllStayAlive(reloaded *drill.Member) {
 	b.Eventually(5*time.Second, "all members hear each other", b.checkAllAlive)
 	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
 		if err := b.checkAllAlive(b.T.Context()); err != nil {
-			now := []excuse.Period{excuse.At(time.Now())}
+			now := []stall.Period{stall.At(time.Now())}
 			box.ErrorUnlessStalledAt(b.T, now, "after the reload of %s: %v", reloaded.ID, err)
 		}
 	}
@@ -125,7 +125,7 @@ func (b *sandbox) checkAllAlive(ctx context.Context) error {
 func (b *sandbox) rollOut(line string) {
 	b.T.Helper()
 	b.awaitWork()
-	overlay := files.Write(b.T, filepath.Join(b.Dir, "overlay"), line+"\n")
+	overlay := kit.WriteFile(b.T, filepath.Join(b.Dir, "overlay"), line+"\n")
 	if code, out := command(b.T, "config", "set", "--overlay", overlay, "--wait", "--home", b.Members[0].Home); code != 0 {
 		b.T.Fatal(out)
 	}
@@ -163,7 +163,7 @@ func (b *sandbox) finalize() {
 		began := time.Now()
 		v, err := cl.FinalizeUpgrade(b.T.Context())
 		if errors.Is(err, client.ErrUnknownOutcome) { // the leader stepped down, which only a stall may cause
-			box.ErrorUnlessStalledAt(b.T, []excuse.Period{box.Since(began)}, "finalizing: got %v, want a result", err)
+			box.ErrorUnlessStalledAt(b.T, []stall.Period{box.Since(began)}, "finalizing: got %v, want a result", err)
 			b.Eventually(time.Minute, "the next leader finalizes", func(ctx context.Context) error {
 				v, err := cl.FinalizeUpgrade(ctx)
 				if err == nil && !v.Version.Finalized {

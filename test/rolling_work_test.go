@@ -12,7 +12,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -32,8 +32,8 @@ data = { from = "%[1]s", to = "alice", quantity = "1.0000 SYS", memo = "" }
 )
 
 func (b *sandbox) addRollingJobs() {
-	files.Write(b.T, filepath.Join(b.JobsDir(), "tick.toml"), rollingSchedule+rollingCommand)
-	files.Write(b.T, filepath.Join(b.JobsDir(), "pay.toml"), rollingSchedule+fmt.Sprintf(rollingAction, b.Producer))
+	kit.WriteFile(b.T, filepath.Join(b.JobsDir(), "tick.toml"), rollingSchedule+rollingCommand)
+	kit.WriteFile(b.T, filepath.Join(b.JobsDir(), "pay.toml"), rollingSchedule+fmt.Sprintf(rollingAction, b.Producer))
 }
 
 // awaitWork waits until both jobs have fired again, and the reader has the head block.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // runbookStep is a section of docs/runbook.md.
@@ -37,7 +37,7 @@ func captures(pattern, text string) (list []string) {
 
 func readRunbook(t *testing.T) (steps []runbookStep) {
 	t.Helper()
-	for i, text := range strings.Split(files.Read(t, "../docs/runbook.md"), "\n## ")[1:] {
+	for i, text := range strings.Split(kit.ReadFile(t, "../docs/runbook.md"), "\n## ")[1:] {
 		commands, rows := captures("```sh\nroundtable (.*)\n```", text), captures(`(?m)^\| (.*) \|$`, text)
 		if len(commands) != 1 || len(rows) < 2 || !strings.HasPrefix(rows[len(rows)-1], anythingElse) {
 			t.Fatalf("step %d needs one command, and a table that ends with %q", i+1, anythingElse)

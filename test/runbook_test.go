@@ -15,7 +15,7 @@ import (
 	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/stranger"
 )
 
@@ -37,7 +37,7 @@ type outage struct {
 func startOutage(t *testing.T, options drill.Options) *outage {
 	b, c := layOut(t, options), newChat(t)
 	b.Configure(nil, func(m *drill.Member) string {
-		files.Write(t, filepath.Join(m.Home, "webhook"), c.URL)
+		kit.WriteFile(t, filepath.Join(m.Home, "webhook"), c.URL)
 		return "[notify]\nwebhook_file = \"webhook\"\n"
 	})
 	b.Up()

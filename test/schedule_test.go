@@ -9,7 +9,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestTheScheduleChanges moves our window. The lease stays with its holder, no slot is missed, and no older schedule is written back.
@@ -25,7 +25,7 @@ func TestTheScheduleChanges(t *testing.T) {
 		lines += fmt.Sprintf("%d %s\n", at, strings.Join(names, ","))
 		at += 24 // not always a whole round
 	}
-	files.Write(t, b.ScheduleFile(), lines)
+	kit.WriteFile(t, b.ScheduleFile(), lines)
 	box.AwaitSlot(at + 24)
 	after, excused := b.View(), b.noGaps()
 	if after.Lease.Epoch != before.Lease.Epoch {

@@ -22,11 +22,11 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"roundtable/api/wire"
+	"roundtable/chain/k1"
 	"roundtable/config"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -74,7 +74,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	l.check("backup check", []byte(out))
 	l.await("backup.repositories.far.env_file")
 	for _, m := range b.Members {
-		files.Write(t, filepath.Join(m.Home, "versions", "v1.2.2", "run.toml"),
+		kit.WriteFile(t, filepath.Join(m.Home, "versions", "v1.2.2", "run.toml"),
 			fmt.Sprintf("name = \"v1.2.2\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
 	}
 	upgrade := func(tag string) box.Request {
@@ -114,7 +114,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		}
 	}
 	l.check("the support bundle", l.supportBundle(m1))
-	l.check("the chat", []byte(files.Read(t, l.chat)))
+	l.check("the chat", []byte(kit.ReadFile(t, l.chat)))
 	shown, err := b.command("logs", standby.ID, "--home", m1.Home, "--lines", "100000")
 	box.Must(t, err)
 	l.check("logs", []byte(shown))
@@ -124,7 +124,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	for _, m := range b.Managers() {
 		b.Stop(m)
 		for _, file := range []string{filepath.Join(m.Home, "manager.log"), filepath.Join(m.Home, "raft", "raft.db")} {
-			l.check(file, []byte(files.Read(t, file)))
+			l.check(file, []byte(kit.ReadFile(t, file)))
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (l *leaks) noteContent(key, file string) {
 func (l *leaks) value(m *drill.Member, current *config.Config, key string, field reflect.StructField) any {
 	inFile := func(text string) string {
 		file := filepath.Join(m.Home, key)
-		files.Write(l.T, file, text+"\n")
+		kit.WriteFile(l.T, file, text+"\n")
 		return file
 	}
 	switch name := key[strings.LastIndexByte(key, '.')+1:]; {
@@ -313,13 +313,13 @@ func (l *leaks) set(m *drill.Member, key string, value any) {
 	}
 	text, err := toml.Marshal(root)
 	box.Must(l.T, err)
-	files.Write(l.T, file+".new", string(text))
+	kit.WriteFile(l.T, file+".new", string(text))
 	box.Must(l.T, os.Rename(file+".new", file))
 }
 
 // setLive is set, and waits until the running manager has the change.
 func (l *leaks) setLive(m *drill.Member, key string, value any) {
-	changes := func() int { return strings.Count(files.Read(l.T, filepath.Join(m.Home, "manager.log")), key) }
+	changes := func() int { return strings.Count(kit.ReadFile(l.T, filepath.Join(m.Home, "manager.log")), key) }
 	before := changes()
 	l.set(m, key, value)
 	l.Eventually(20*time.Second, m.ID+" has the new "+key, func(context.Context) error {
@@ -362,7 +362,7 @@ func (b *sandbox) supportBundle(m *drill.Member) []byte {
 	file := filepath.Join(b.T.TempDir(), "support.tar.gz")
 	_, err := b.command("support", "--home", m.Home, "--file", file)
 	box.Must(b.T, err)
-	archive, err := gzip.NewReader(strings.NewReader(files.Read(b.T, file)))
+	archive, err := gzip.NewReader(strings.NewReader(kit.ReadFile(b.T, file)))
 	box.Must(b.T, err)
 	text, err := io.ReadAll(archive)
 	box.Must(b.T, err)

@@ -15,7 +15,7 @@ import (
 	"roundtable/config"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // misplaced returns wrong ways to write a secret: in place of its file's name, or else into a malformed URL.
@@ -71,10 +71,10 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 	// The member runs with every mistake that does not keep it from starting.
 	file := filepath.Join(m.Home, "config.toml")
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		before := files.Read(t, file)
+		before := kit.ReadFile(t, file)
 		l.set(m, key, misplaced(l.marker(key), keys[key].Tag.Get("secret") == "file")[0])
 		if _, err := config.Load(file, nil, nil); err != nil {
-			files.Write(t, file, before)
+			kit.WriteFile(t, file, before)
 		}
 	}
 	box.Must(t, b.StartMember(m))
@@ -83,7 +83,7 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 	for key := range strings.FieldsSeq(reported) {
 		want := regexp.MustCompile(key + ": (the program cannot be run: )?no such file")
 		b.Eventually(time.Minute, "an error about "+key, func(context.Context) error {
-			said := l.checkCommand("status", "--home", m.Home) + files.Read(t, journal)
+			said := l.checkCommand("status", "--home", m.Home) + kit.ReadFile(t, journal)
 			if !want.MatchString(strings.Join(strings.Fields(said), " ")) {
 				return fmt.Errorf("got a status and a log without it, want %q", want)
 			}
@@ -96,14 +96,14 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 		l.set(m, key, nil)
 	}
 	b.Stop(m)
-	l.check("the log", []byte(files.Read(t, journal)))
-	l.check("the raft log", []byte(files.Read(t, filepath.Join(m.Home, "raft", "raft.db"))))
+	l.check("the log", []byte(kit.ReadFile(t, journal)))
+	l.check("the raft log", []byte(kit.ReadFile(t, filepath.Join(m.Home, "raft", "raft.db"))))
 }
 
 // misplaceInKey checks a stopped member's configuration with each mistake in one key.
 func (l *leaks) misplaceInKey(m *drill.Member, key string, field reflect.StructField) {
 	file := filepath.Join(m.Home, "config.toml")
-	defer files.Write(l.T, file, files.Read(l.T, file))
+	defer kit.WriteFile(l.T, file, kit.ReadFile(l.T, file))
 	for _, wrong := range misplaced(l.marker(key), field.Tag.Get("secret") == "file") {
 		l.set(m, key, map[reflect.Kind]any{
 			reflect.String: wrong, reflect.Slice: []string{wrong}, reflect.Map: map[string]string{"A": wrong},

@@ -27,10 +27,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -39,7 +38,7 @@ import (
 func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, LogLevel: "debug"})
-	p := &printers{sandbox: b, random: rand.New(rand.NewPCG(seed.Get(t), 0)), secrets: map[string][]string{}}
+	p := &printers{sandbox: b, random: rand.New(rand.NewPCG(kit.Seed(t), 0)), secrets: map[string][]string{}}
 	settings := &leaks{sandbox: b}
 	gossipAddress := configured(t, b.Members[0], "gossip")
 	chat := new(recording)
@@ -49,15 +48,15 @@ func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 	t.Cleanup(webhook.Close)
 	jobs := []string{aJob, "price", "feed", "report"}
 	for _, m := range b.Members {
-		settings.set(m, "notify.webhook_file", files.Write(t, filepath.Join(m.Home, "webhook"), webhook.URL))
+		settings.set(m, "notify.webhook_file", kit.WriteFile(t, filepath.Join(m.Home, "webhook"), webhook.URL))
 		settings.set(m, "notify.on_event", p.program(m.Home, "notify.on_event"))
 		settings.set(m, "upgrade.hook", p.program(m.Home, "upgrade.hook"))
-		files.Write(t, filepath.Join(m.Home, "versions", "v1.2.2", "run.toml"), fmt.Sprintf(
+		kit.WriteFile(t, filepath.Join(m.Home, "versions", "v1.2.2", "run.toml"), fmt.Sprintf(
 			"name = \"v1.2.2\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
 		for _, job := range jobs {
 			folder := filepath.Join(m.Home, "jobs.d")
 			p.program(folder, job)
-			files.Write(t, filepath.Join(folder, job+".toml"), "retries = 0\n[command]\nrun = [\"./"+job+"\"]\n")
+			kit.WriteFile(t, filepath.Join(folder, job+".toml"), "retries = 0\n[command]\nrun = [\"./"+job+"\"]\n")
 		}
 	}
 	b.Up()
@@ -104,7 +103,7 @@ func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
 	}
 	for _, m := range b.Members {
 		b.Stop(m)
-		places["the journal of "+m.ID] = []byte(files.Read(t, filepath.Join(m.Home, "manager.log")))
+		places["the journal of "+m.ID] = []byte(kit.ReadFile(t, filepath.Join(m.Home, "manager.log")))
 		places["the raft folder of "+m.ID] = readTree(t, filepath.Join(m.Home, "raft"))
 	}
 	places["gossip"] = gossip.bytes()
@@ -164,7 +163,7 @@ func (p *printers) program(dir, name string) string {
 		script += fmt.Sprintf("printf '%[1]s' >&2\nprintf '%[1]s' >&%d\n", octal.String(), 1+p.random.IntN(2))
 	}
 	endings := []string{"exit 1", "exit 52", "kill -KILL $$"}
-	return files.WriteMode(p.T, filepath.Join(dir, name), script+endings[p.random.IntN(len(endings))]+"\n", 0o700)
+	return kit.WriteFileMode(p.T, filepath.Join(dir, name), script+endings[p.random.IntN(len(endings))]+"\n", 0o700)
 }
 
 // leakedIn returns the programs of whose secrets text has either end. A cut or a packet's boundary may hide the other.
@@ -235,7 +234,7 @@ func (l gossipListener) NotifyMsg(b []byte) { _, _ = l.heard.Write(b) }
 
 // listenToGossip joins the gossip with the cluster's key. It acknowledges no document, so it gets each again and again.
 func (b *sandbox) listenToGossip(address string) *recording {
-	keys, err := security.ParseGossipKeys([]byte(files.Read(b.T, b.Members[0].Files().GossipKey)))
+	keys, err := security.ParseGossipKeys([]byte(kit.ReadFile(b.T, b.Members[0].Files().GossipKey)))
 	box.Must(b.T, err)
 	heard := new(recording)
 	mc := memberlist.DefaultLANConfig()
@@ -297,7 +296,7 @@ func readTree(t *testing.T, dir string) (all []byte) {
 	t.Helper()
 	box.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
-			all = append(all, files.Read(t, path)...)
+			all = append(all, kit.ReadFile(t, path)...)
 		}
 		return err
 	}))

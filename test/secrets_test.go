@@ -21,9 +21,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -127,7 +127,7 @@ func private(t *testing.T, file string) bool {
 // plant adds secrets to the configuration.
 func (b *sandbox) plant() {
 	m1, m2 := b.Members[0], b.Members[1]
-	files.Write(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
+	kit.WriteFile(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
 	box.EditConfig(b.T, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nenv_file = \"store.env\""})
 	box.EditConfig(b.T, m1, map[string]string{`(?m)^url = "http://`: `url = "http://signer:` + plantedPassword + `@`})
 	box.EditConfig(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
@@ -334,7 +334,7 @@ func (b *sandbox) commands() map[string][]byte {
 	file := filepath.Join(b.T.TempDir(), "report.tar.gz")
 	out, err := b.command("support", "--home", home, "--file", file)
 	box.Must(b.T, err)
-	unpacked, err := gzip.NewReader(strings.NewReader(files.Read(b.T, file)))
+	unpacked, err := gzip.NewReader(strings.NewReader(kit.ReadFile(b.T, file)))
 	box.Must(b.T, err)
 	archive, err := io.ReadAll(unpacked)
 	box.Must(b.T, err)
@@ -377,7 +377,7 @@ func (b *sandbox) mistakes() map[string][]byte {
 			return strings.Replace(s, "args = [", `args = ["--signature-provider=EOS1=KEY:`+plantedArg+`", `, 1)
 		},
 	} {
-		files.Write(b.T, filepath.Join(home, "config.toml"), spoil(whole))
+		kit.WriteFile(b.T, filepath.Join(home, "config.toml"), spoil(whole))
 		fails(what, "run", "--home", home)
 	}
 	box.Must(b.T, os.RemoveAll(home))

@@ -17,10 +17,10 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/internal/security"
 	"roundtable/manager"
-	"roundtable/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // secured is a cluster like an operator's: TLS, certificates of one CA, tokens. It only uses a sandbox to create the files.
@@ -100,7 +100,7 @@ func (s *secured) secrets() map[string]string {
 	}
 	paths["CA's key"] = security.InHome(s.Members[0].Home).CAKey
 	for name, file := range paths {
-		for line := range strings.Lines(files.Read(s.T, file)) {
+		for line := range strings.Lines(kit.ReadFile(s.T, file)) {
 			if line = strings.TrimSpace(line); len(line) > 20 && !strings.HasPrefix(line, "-----") {
 				found[name+" "+line[:4]] = line
 			}

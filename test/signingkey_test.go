@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -44,14 +44,14 @@ func simulatedKeyChange(t *testing.T, o drill.Options) keyChange {
 
 // register writes the producer's row of the stand-in's system contract.
 func (c keyChange) register(key k1.PublicKey) {
-	files.Write(c.T, filepath.Join(c.Dir, "tables"), fmt.Sprintf(`{"code":"eosio","scope":"eosio","table":"producers","key":%q,`+
+	kit.WriteFile(c.T, filepath.Join(c.Dir, "tables"), fmt.Sprintf(`{"code":"eosio","scope":"eosio","table":"producers","key":%q,`+
 		`"row":{"owner":%[1]q,"is_active":1,"producer_key":%q}}`+"\n", c.Producer, key))
 }
 
 // activate makes the stand-in want the new key after some slots.
 func (c keyChange) activate(slots uint64) {
 	schedule := strings.Replace(strings.Join(c.Schedule(), ","), c.Producer, c.Producer+"="+c.next.Public().String(), 1)
-	files.Write(c.T, c.ScheduleFile(), fmt.Sprintf("%d %s\n", drill.SlotNow()+slots, schedule))
+	kit.WriteFile(c.T, c.ScheduleFile(), fmt.Sprintf("%d %s\n", drill.SlotNow()+slots, schedule))
 }
 
 // keep writes the key file, which the members of a sandbox share.
@@ -60,7 +60,7 @@ func (c keyChange) keep(keys ...*k1.PrivateKey) {
 	for _, key := range keys {
 		text += key.Export() + "\n"
 	}
-	files.Write(c.T, c.KeyFile(), text)
+	kit.WriteFile(c.T, c.KeyFile(), text)
 }
 
 // shows waits until the output of status, with its white space collapsed, matches one pattern and not the other.

@@ -14,9 +14,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -60,7 +60,7 @@ func TestLongSnapshotsTakeTurns(t *testing.T) {
 		return nil
 	})
 	for code, at := range problems {
-		box.ErrorUnlessStalledAt(t, []excuse.Period{excuse.At(at)}, "the alert %s", code)
+		box.ErrorUnlessStalledAt(t, []stall.Period{stall.At(at)}, "the alert %s", code)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestAnOlderNodeosThatIsReplaced(t *testing.T) {
 	b := box.New(t, built, drill.Options{Managers: 1})
 	m, program := b.Members[0], filepath.Join(built, drill.StandIn)
 	install := func() {
-		box.Must(t, errors.Join(os.WriteFile(path+".new", []byte(files.Read(t, program)), 0o700), os.Rename(path+".new", path)))
+		box.Must(t, errors.Join(os.WriteFile(path+".new", []byte(kit.ReadFile(t, program)), 0o700), os.Rename(path+".new", path)))
 	}
 	install()
 	box.EditConfig(t, m, map[string]string{regexp.QuoteMeta(program): path, `args = \[`: `args = ["--sim-version", "v1.0.5", `})

@@ -15,7 +15,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestNodeStopsCleanlyWithItsKeeper kills both of the holder's Roundtable processes. The kernel tells its node to stop.
@@ -55,7 +55,7 @@ func TestSIGTERMIsAHandoff(t *testing.T) {
 		b.Stop(holder)
 		took := box.Eventually(t, 20*time.Second, "another holder", b.CheckOneHolder)
 		t.Logf("%s stopped in %v, another one holds %v later", holder.ID, (time.Since(since) - took).Round(time.Millisecond), took.Round(time.Millisecond))
-		if !strings.Contains(files.Read(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
+		if !strings.Contains(kit.ReadFile(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
 			t.Errorf("the node of %s was not ended in order", holder.ID)
 		}
 		box.Must(t, b.StartMember(holder))

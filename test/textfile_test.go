@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // strictParser matches the calls that fail on a byte order mark or a trailing space.
@@ -16,24 +16,23 @@ var strictParser = regexp.MustCompile(`pem\.Decode\(|AppendCertsFromPEM\(|X509Ke
 
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
-	"api/join_repeat.go":                      "a request comes from a program",
-	"attach/guard.go":                         "the guard file is ours",
-	"attach/keys.go":                          "gate.ParseKeys decodes",
-	"attach/record.go":                        "the record is ours",
-	"attach/untrusted.go":                     "the guard file and the drop-in are ours",
-	"cmd/roundtable/internal/setup/all.go":    "it copies bytes, and gate.ParseKeys decodes",
-	"cmd/roundtable/internal/setup/attach.go": "gate.ParseKeys and security.ParseCertificates decode",
-	"cmd/roundtable/internal/setup/copy.go":   "it copies bytes",
-	"internal/feature/alert/alert.go":         "the file is built in",
-	"kube/pod.go":                             "the kubelet writes the files",
-	"manager/reach.go":                        "security.LoadCA decodes",
-	"security/request.go":                     "a request comes from a program",
-	"watch/watch.go":                          "it detects any change",
+	"api/join_repeat.go":             "a request comes from a program",
+	"node/attach/guard.go":           "the guard file is ours",
+	"node/attach/keys.go":            "gate.ParseKeys decodes",
+	"node/attach/record.go":          "the record is ours",
+	"node/attach/untrusted.go":       "the guard file and the drop-in are ours",
+	"cmd/roundtable/setup/all.go":    "it copies bytes, and gate.ParseKeys decodes",
+	"cmd/roundtable/setup/attach.go": "gate.ParseKeys and security.ParseCertificates decode",
+	"cmd/roundtable/setup/copy.go":   "it copies bytes",
+	"api/alert/alert.go":             "the file is built in",
+	"internal/kube/pod.go":           "the kubelet writes the files",
+	"manager/reach.go":               "security.LoadCA decodes",
+	"internal/security/request.go":   "a request comes from a program",
+	"internal/watch/watch.go":        "it detects any change",
 }
 
 // notForUsers are the folders whose programs read no file of a user, or only through package config.
-var notForUsers = []string{"test", "drill", "docs", "cmd/simnodeos", "manager/nodebackup", "textfile",
-	"internal/lib/textlimit"}
+var notForUsers = []string{"test", "drill", "docs", "cmd/simnodeos", "backup/runner", "internal/textfile"}
 
 func TestFilesOfUsersAreDecoded(t *testing.T) {
 	for _, s := range sources(t) {
@@ -41,7 +40,7 @@ func TestFilesOfUsersAreDecoded(t *testing.T) {
 		if s.isTest || exempt || readsRaw[s.file] != "" {
 			continue
 		}
-		text := files.Read(t, filepath.Join("..", s.file))
+		text := kit.ReadFile(t, filepath.Join("..", s.file))
 		if strings.Contains(text, "tls.LoadX509KeyPair(") {
 			t.Errorf("%s: got tls.LoadX509KeyPair, want textfile.ReadTidy and tls.X509KeyPair", s.file)
 		}

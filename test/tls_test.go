@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/box"
 )
 

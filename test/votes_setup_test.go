@@ -10,7 +10,7 @@ import (
 
 	"roundtable/node/tx"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // system sends an action to the system contract. eosio pays for it, so it works for an account without CPU or NET.
@@ -38,7 +38,7 @@ func TestFinalizerSetupOnTheSystemContract(t *testing.T) {
 		b.system(action, "eosio", func(p *tx.Packer) { p.Name(bp); p.Uint8(1); p.Uint64(weight) })
 	}
 	const unlimited = math.MaxUint64
-	key := regexp.MustCompile(`PUB_BLS_[^=]+`).FindString(files.Read(t, filepath.Join(m2.Home, "template.ini")))
+	key := regexp.MustCompile(`PUB_BLS_[^=]+`).FindString(kit.ReadFile(t, filepath.Join(m2.Home, "template.ini")))
 	b.noAlert(m3, "finalizer")
 
 	b.system("delfinkey", bp, func(p *tx.Packer) { p.Name(bp); p.String(key) })

@@ -13,7 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // finalityWatch measures how long the last irreversible block stands still on another producer's node.
@@ -92,11 +92,11 @@ func TestPlannedStopsKeepFinality(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Producers: 3, Savanna: true})
 	file := filepath.Join(b.Dir, "finalizers")
-	contract := files.Read(t, file) + "+threshold 3\n+delay 3\n"
-	files.Write(t, file, contract+"+unlinked "+b.Producer+"\n")
+	contract := kit.ReadFile(t, file) + "+threshold 3\n+delay 3\n"
+	kit.WriteFile(t, file, contract+"+unlinked "+b.Producer+"\n")
 	b.Up()
 	b.alarmed(b.Get("m2"), time.Minute, "cannot switch the finalizer key", "is not linked to eosio::actfinkey", "m1, m2, m3")
-	files.Write(t, file, contract)
+	kit.WriteFile(t, file, contract)
 	b.noAlert(b.Get("m2"), "finalizer")
 
 	for _, holder := range []bool{true, false} {

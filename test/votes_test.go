@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // savanna creates a chain with instant finality: a finalizer for each producer, ours with a key for each member. active selects the active
@@ -30,17 +30,17 @@ func savanna(t *testing.T, o drill.Options, config string) (b *sandbox, active f
 		for _, name := range others {
 			text += name + " " + key(name) + "\n"
 		}
-		files.Write(t, policy, text)
+		kit.WriteFile(t, policy, text)
 	}
 	active("m1")
 	// The rest of the chain is a single node with the keys of all other finalizers. Real ones are many, hear one another's votes and go on without ours,
 	// so it never pauses itself. If both sides of a cut did, nobody would end the pause.
 	o.Producers, o.Nodeos = 1+len(others), filepath.Join(dir, "simnodeos")
-	files.WriteMode(t, o.Nodeos, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in */rest/*) set -- \"$@\" --production-pause-vote-timeout-ms 0 --signature-provider %s --signature-provider %s ;; esac\n"+
+	kit.WriteFileMode(t, o.Nodeos, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in */rest/*) set -- \"$@\" --production-pause-vote-timeout-ms 0 --signature-provider %s --signature-provider %s ;; esac\n"+
 		"exec %s \"$@\" --sim-savanna --sim-finalizers %s\n", provider(others[0]), provider(others[1]), filepath.Join(built, "simnodeos"), policy), 0o755)
 	b = layOut(t, o)
 	for _, m := range b.Members {
-		files.Write(t, filepath.Join(m.Home, "nodeos.ini"), "signature-provider = "+provider(m.ID)+"\n")
+		kit.WriteFile(t, filepath.Join(m.Home, "nodeos.ini"), "signature-provider = "+provider(m.ID)+"\n")
 		box.EditConfig(b.T, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"nodeos.ini\"", `\z`: config})
 	}
 	b.Up()
@@ -161,7 +161,7 @@ func TestClusterActivatesAnotherKey(t *testing.T) {
 	key, err := k1.Generate(rand.Reader)
 	box.Must(t, err)
 	file := filepath.Join(t.TempDir(), "actfinkey.key")
-	files.Write(t, file, key.Export())
+	kit.WriteFile(t, file, key.Export())
 	b, _ := savanna(t, drill.Options{}, fmt.Sprintf("\n[finalizer]\nkey_file = %q\n", file))
 	m1, m2 := b.Get("m1"), b.Get("m2")
 	b.holds(m2)

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestWatchANodeOfSomebodyElse watches a node that no manager runs, from its start to its end.
@@ -29,7 +29,7 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	web, listen := box.FreeAddress(t), box.FreeAddress(t)
 	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.FreeAddress(t) +
 		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
-	files.Write(t, filepath.Join(dir, "config.ini"), config)
+	kit.WriteFile(t, filepath.Join(dir, "config.ini"), config)
 	c := cli{t, t.TempDir()}
 	line := "watch --node http://" + web
 	if code, out, _ := c.run(line + " --once"); code != 2 || !strings.Contains(out, "nodeos does not answer") {
@@ -47,7 +47,7 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 			(code == 0) != strings.Contains(out, "ok: nothing is wrong") {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
-		return box.CheckNoAlerts(t, out, func() []excuse.Period { return []excuse.Period{box.Since(began)} })
+		return box.CheckNoAlerts(t, out, func() []stall.Period { return []stall.Period{box.Since(began)} })
 	})
 
 	long := c.prepare(strings.Fields(line + " --listen " + listen)...)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 const (

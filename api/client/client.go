@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/lib/netfault"
+	"roundtable/internal/netfault"
 )
 
 // Config describes how to reach a cluster. Only Servers is required.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 const (

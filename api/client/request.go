@@ -20,10 +20,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/internal/feature/omitted"
-	"roundtable/internal/lib/ask"
-	"roundtable/internal/lib/duration"
+	"roundtable/internal/clock"
+	"roundtable/internal/netutil"
+	"roundtable/internal/textutil"
 )
 
 const (
@@ -125,7 +124,7 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 
 // allow adds a duration for which the server may hold the request on purpose. The server rejects an invalid one.
 func (r *request) allow(text string) {
-	if d, err := duration.Parse(text); err == nil && d > 0 {
+	if d, err := textutil.ParseDuration(text); err == nil && d > 0 {
 		r.timeout += d
 		r.hedge += d
 	}
@@ -217,7 +216,7 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	var pending []*endpoint
 	var refusal *Response
 	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()
-	race := ask.Race[*endpoint, attempt]{
+	race := netutil.AskAtOnce[*endpoint, attempt]{
 		Members: queue, Delay: r.hedge,
 		Ask: func(ctx context.Context, e *endpoint) attempt { return e.try(ctx, r) },
 		Asking: func(e *endpoint) {
@@ -317,6 +316,6 @@ func (e *endpoint) readResponse(resp *http.Response) (*Response, error) {
 	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // no retry if absent or a date
 	return &Response{
 		Status: resp.StatusCode, Body: body, Server: e.Server, retryAfter: time.Duration(seconds) * time.Second,
-		Omitted: omitted.Read(resp.Header),
+		Omitted: wire.ReadOmitted(resp.Header),
 	}, nil
 }

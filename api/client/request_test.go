@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 func delayed(d time.Duration, h handler) handler {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 )
 
 // Server identifies one manager's API.
@@ -64,7 +64,7 @@ func (e *endpoint) socket() string { return strings.TrimPrefix(e.URL, "unix://")
 // confidential reports whether a token sent to e is safe from eavesdroppers.
 func (e *endpoint) confidential() bool {
 	u, err := url.Parse(e.URL)
-	return err == nil && (u.Scheme == "https" || netaddr.IsLoopback(u.Hostname()))
+	return err == nil && (u.Scheme == "https" || netutil.IsLoopback(u.Hostname()))
 }
 
 // roundTrip sends one request. It follows no redirect: managers send none, and the token must not reach a server that

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // AlertType holds what all alerts with the same code have in common.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -24,9 +23,9 @@ func Backup(b fsm.Backup, now int64) wire.Backup {
 	}
 	switch {
 	case b.State == fsm.BackupRunning:
-		view.Seconds = max(format.Seconds(b.Created, now), 0)
+		view.Seconds = max(FormatSeconds(b.Created, now), 0)
 	case b.Ended != 0:
-		view.Seconds = format.Seconds(b.Created, b.Ended)
+		view.Seconds = FormatSeconds(b.Created, b.Ended)
 	}
 	return view
 }
@@ -119,7 +118,7 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 			s.Newest = b
 			s.Last = b.ID
 			s.LastAt = wire.FormatMillis(b.Ended)
-			s.AgeSeconds = max(format.Seconds(b.Ended, now), 0)
+			s.AgeSeconds = max(FormatSeconds(b.Ended, now), 0)
 		}
 		s.oldest = b.Ended
 		s.VerifiedAt = max(s.VerifiedAt, b.Verified)

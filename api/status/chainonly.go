@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"roundtable/chain"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/serving"
 )
 
 // A member without a quorum cannot tell from raft whether the others have one. Its node can: our blocks keep arriving.

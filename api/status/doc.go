@@ -4,6 +4,6 @@
 //
 // Start with Snapshot, which holds the inputs of one response, then read Evaluator, which applies the alert rules to
 // snapshots. A feature adds alerts by passing a Rule to NewEvaluator; BackupRule is an example. The built-in rules are
-// in the files rules_*.go, and their codes in internal/feature/alert. Tags like [L11] refer to the rules in
+// in the files rules_*.go, and their codes in api/alert. Tags like [L11] refer to the rules in
 // docs/design/lease.md.
 package status

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/clock"
+	"roundtable/internal/hint"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/serving"
 )
 
 // maxPolicyLag is how many slots a node's head may trail the highest reported head before its finalizer policy counts

@@ -6,7 +6,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/serving"
 )
 
 // maxSyncedLag is how many slots a synced node may be behind. Package control uses the same limit for candidates.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/serving"
 )
 
 // Operators often paste a hint without reading the text next to it, so a displayed hint must never double-sign a slot,

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 )
 
 // safeHints says why each command that an alert offers cannot sign twice, lose data or stop production. If a new one

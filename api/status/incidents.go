@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
@@ -77,7 +76,7 @@ func (i *incident) extendOverVacancy(released fsm.Event) {
 		i.blameFrom = released.At
 		if i.routine {
 			i.text = "no member could take over when " + released.Subject + " released the lease" +
-				format.Prefixed(": ", d.Reason)
+				Prefixed(": ", d.Reason)
 		}
 	}
 }
@@ -124,7 +123,7 @@ func incidentOf(e fsm.Event, now int64) *incident {
 		i.blameTo = e.At + blameAfterMs
 		switch d := e.Details(); {
 		case d.Cause == fsm.CauseFailover:
-			i.text = "failover from " + d.Lost + " to " + e.Subject + format.Prefixed(": ", fsm.ShownText(d.Reason))
+			i.text = "failover from " + d.Lost + " to " + e.Subject + Prefixed(": ", fsm.ShownText(d.Reason))
 			i.lostHolder = d.Lost
 		case d.Reason != "":
 			i.text = e.Subject + " got the lease: " + fsm.ShownText(d.Reason)

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -38,7 +37,7 @@ func jobIncidents(history []fsm.Event) (list []*incident) {
 	for _, e := range history {
 		switch last := latest[e.Subject]; {
 		case e.Kind == "job.failing":
-			text := "job " + e.Subject + " started failing" + format.Prefixed(": ", e.Text)
+			text := "job " + e.Subject + " started failing" + Prefixed(": ", e.Text)
 			latest[e.Subject] = &incident{Event: e, text: text}
 		case e.Kind == "job.recovered" && last != nil && last.Until == 0:
 			last.text += "; it has recovered"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // lastKnownAlerts remembers each member's alerts as of its last report, because a member's problems do not go away when

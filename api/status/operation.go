@@ -7,10 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 
@@ -22,7 +21,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		ID: idText(o.ID), Kind: o.Kind, Parent: idText(o.Parent), By: o.By, Actor: o.Actor,
 		Outcome: o.Outcome, Reason: fsm.ShownText(o.Reason), Step: o.Current().Name, Steps: steps(o, end),
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
-		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
+		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: FormatSeconds(o.Started, end),
 	}
 	overdue := o.Rolling() && o.Current().Finished() && now > o.Deadline // the next step may have a valid reason to wait
 	if o.Outcome == fsm.Running && !overdue {
@@ -54,8 +53,8 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Unknown = t.Unknown
 		view.Auto = t.Auto
 		view.Avoid = t.Avoid
-		view.Limit = format.Length(t.Limit)
-		view.Keep = format.Length(t.Keep)
+		view.Limit = FormatLength(t.Limit)
+		view.Keep = FormatLength(t.Keep)
 		view.Canceling = t.Cancel
 		view.Why = t.Why
 		if t.Given {
@@ -124,7 +123,7 @@ func steps(o fsm.Operation, end int64) []wire.Step {
 		}
 		view := wire.Step{
 			Name: step.Name, Assignee: step.Assignee,
-			Since: wire.FormatMillis(step.Since), Seconds: format.Seconds(step.Since, until),
+			Since: wire.FormatMillis(step.Since), Seconds: FormatSeconds(step.Since, until),
 		}
 		for _, p := range step.Assignments {
 			view.Parts = append(view.Parts, wire.Part{

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -15,7 +14,7 @@ import (
 func message(state *fsm.State, o fsm.Operation) string {
 	switch {
 	case o.Outcome != fsm.Running:
-		return string(o.Outcome) + format.Prefixed(": ", fsm.ShownText(o.Reason))
+		return string(o.Outcome) + Prefixed(": ", fsm.ShownText(o.Reason))
 	case o.Task != nil && o.Task.Cancel:
 		return stepText(state, o) + "; canceled, it stops when the node is back"
 	case o.Rolling():
@@ -31,7 +30,7 @@ func stepText(state *fsm.State, o fsm.Operation) string {
 		if h, ok := childHandoff(state, o); ok {
 			return fmt.Sprintf("%s: from %s to %s, %s", step.Name, h.Handoff.From, h.Handoff.To, h.Current().Name)
 		}
-		return step.Name + format.Prefixed(" at ", step.Assignee) + format.Prefixed(": ", awaited)
+		return step.Name + Prefixed(" at ", step.Assignee) + Prefixed(": ", awaited)
 	}
 	text := step.Name
 	if awaited != "" {
@@ -55,9 +54,9 @@ func partText(p fsm.Assignment, withPercent bool) string {
 	case p.Ended != 0:
 		return p.Member + ": " + cmp.Or(p.Text, "done")
 	case withPercent && p.Percent > 0:
-		return fmt.Sprintf("%s: %d %%%s", p.Member, p.Percent, format.Prefixed(", ", p.Text))
+		return fmt.Sprintf("%s: %d %%%s", p.Member, p.Percent, Prefixed(", ", p.Text))
 	}
-	return p.Member + format.Prefixed(": ", p.Text)
+	return p.Member + Prefixed(": ", p.Text)
 }
 
 // rollText describes how many members are done and, if the operation will stop early, why.
@@ -72,7 +71,7 @@ func rollText(o fsm.Operation) (text string) {
 	if r.Cancel {
 		text += "; canceled, it stops after this step"
 	}
-	return text + format.Prefixed("; because ", fsm.ShownText(r.Fault))
+	return text + Prefixed("; because ", fsm.ShownText(r.Fault))
 }
 
 func childHandoff(state *fsm.State, parent fsm.Operation) (fsm.Operation, bool) {
@@ -103,7 +102,7 @@ func waitsFor(state *fsm.State, o fsm.Operation) string {
 		case u.Feature != "":
 			return "the protocol feature " + u.Feature
 		case u.Row != nil:
-			return "the row " + format.Row(new(wire.TableRow(*u.Row)))
+			return "the row " + FormatRow(new(wire.TableRow(*u.Row)))
 		}
 	}
 	return ""

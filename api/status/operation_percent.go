@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"roundtable/fsm"
-	"roundtable/internal/feature/opstep"
 )
 
 const handoffSteps = 5
@@ -56,7 +55,7 @@ func rollPercent(o fsm.Operation) int {
 	if r.Upgrade != nil {
 		units, sum = units+1, sum+stagingPercent(o)
 	}
-	if step := o.Steps[len(o.Steps)-1]; opstep.Of(step.Name).Rolls {
+	if step := o.Steps[len(o.Steps)-1]; fsm.TraitsOfStep(step.Name).Rolls {
 		for _, p := range step.Assignments {
 			if p.Ended == 0 && !slices.Contains(r.Done, p.Member) {
 				sum += p.Percent

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
 )
@@ -15,7 +14,7 @@ func (s *Snapshot) otherNode() wire.OtherNode {
 	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
 		other.Seen = true
 		other.Block = block.Num
-		other.SignedAt = format.Slot(block.Slot)
+		other.SignedAt = FormatSlot(block.Slot)
 	}
 	if policy, key := s.policy(); policy != nil && policy.Voted != 0 && key != "" && s.finalizerKeyOwner(key) == "" {
 		other.VotedAt = voteTime(policy.Voted)

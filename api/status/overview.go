@@ -1,9 +1,6 @@
 package status
 
-import (
-	"roundtable/api/internal/format"
-	"roundtable/api/wire"
-)
+import "roundtable/api/wire"
 
 // Overview returns the status of the whole cluster in s, with its alerts.
 func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
@@ -21,7 +18,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 	o.NoProducer, o.Serving = s.NoProducer(), s.Serving()
 	o.Handoffs, o.HostLosses = plannedHandoffs(s.State), s.HostLosses()
 	for _, a := range o.Alerts {
-		o.Alarms = append(o.Alarms, a.Text+format.Prefixed("; hint: ", a.Hint))
+		o.Alarms = append(o.Alarms, a.Text+Prefixed("; hint: ", a.Hint))
 	}
 	for _, op := range s.State.RunningOperations() {
 		view := LiveOperation(s.State, op, s.Peers, s.Now)

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -16,11 +15,11 @@ func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 	last, _ := state.Operation(p.Operation)
 	view := wire.Plan{
 		ID: p.ID, Action: p.Name, Kind: t.Copies, Repository: t.Repository, Member: t.Member,
-		Keep: format.Length(t.Keep), Trial: t.Trial, Unknown: t.Unknown, Limit: format.Length(t.Limit),
+		Keep: FormatLength(t.Keep), Trial: t.Trial, Unknown: t.Unknown, Limit: FormatLength(t.Limit),
 		AcceptDowntime: t.Downtime,
-		Every:          format.Length(p.Every), Cron: p.Cron, Blocks: p.Blocks,
-		Jitter: format.Length(p.Jitter), Blackout: format.Length(p.Blackout),
-		Missed: wire.SkipLate, Late: format.Length(p.Late), Tries: state.PlanRetries(p), Disabled: p.Disabled,
+		Every:          FormatLength(p.Every), Cron: p.Cron, Blocks: p.Blocks,
+		Jitter: FormatLength(p.Jitter), Blackout: FormatLength(p.Blackout),
+		Missed: wire.SkipLate, Late: FormatLength(p.Late), Tries: state.PlanRetries(p), Disabled: p.Disabled,
 		Fired: wire.FormatMillis(p.Fired), Operation: idText(p.Operation), Outcome: last.Outcome, Reason: last.Reason,
 		Try: p.Try, Count: p.Count, Skipped: p.Skipped, Why: p.Why, Actor: p.Actor,
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
@@ -32,12 +31,12 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 	schedule, first := s.State.Round.Schedule, s.slot().WindowFirst()
 	r := wire.Round{
 		Version: s.State.Round.Version, Schedule: append([]string{}, schedule...),
-		Window: first.Window(), WindowFirst: first, WindowFirstAt: format.Slot(first),
+		Window: first.Window(), WindowFirst: first, WindowFirstAt: FormatSlot(first),
 		Producers: []wire.ProducerRound{}, Windows: []wire.Window{},
 		Current: s.currentWindow(), Uncounted: s.uncounted(), Yielded: s.yielded(),
 		Day: s.total(hours, day), Week: s.total(hours, 7*day), Month: s.total(hours, month),
 		CountedSince:   wire.FormatMillis(s.countedSince(hours)),
-		ConfirmedUntil: format.Slot(s.outsideAPIResults().Confirmed),
+		ConfirmedUntil: FormatSlot(s.outsideAPIResults().Confirmed),
 	}
 	for _, name := range s.State.Cluster.Producers {
 		r.Producers = append(r.Producers, s.producer(name))
@@ -81,8 +80,8 @@ func Turns(schedule []string, ours func(producer string) bool, at time.Time) (no
 	turn := func(first chain.Slot) *wire.Turn {
 		name := schedule[first.Owner(len(schedule))]
 		return &wire.Turn{
-			Producer: name, Ours: ours(name), First: first, FirstAt: format.Slot(first),
-			Seconds: max(0, format.Seconds(at.UnixMilli(), first.UnixMilli())),
+			Producer: name, Ours: ours(name), First: first, FirstAt: FormatSlot(first),
+			Seconds: max(0, FormatSeconds(at.UnixMilli(), first.UnixMilli())),
 		}
 	}
 	slot := chain.SlotAt(at.UnixMilli())
@@ -124,7 +123,7 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	}
 	marks := s.marks(first)
 	return &wire.Window{
-		Producer: owner, First: first, FirstAt: format.Slot(first), Slots: marks,
+		Producer: owner, First: first, FirstAt: FormatSlot(first), Slots: marks,
 		Due: chain.WindowSlots, Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"),
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
@@ -58,7 +57,7 @@ func TestTurns(t *testing.T) {
 		}
 		if r.Next != nil {
 			next = fmt.Sprintf("%s %g", r.Next.Producer, r.Next.Seconds)
-			if !r.Next.Ours || r.Next.Slot != 0 || r.Next.FirstAt != format.Slot(r.Next.First) {
+			if !r.Next.Ours || r.Next.Slot != 0 || r.Next.FirstAt != FormatSlot(r.Next.First) {
 				t.Errorf("%s: %+v", tc.name, r.Next)
 			}
 		}
@@ -94,7 +93,7 @@ func TestCurrentWindow(t *testing.T) {
 		t.Errorf("before its start: %+v", c)
 	}
 	want := wire.Window{
-		Producer: "b", First: roundStart + 12, FirstAt: format.Slot(roundStart + 12),
+		Producer: "b", First: roundStart + 12, FirstAt: FormatSlot(roundStart + 12),
 		Due: 12, Signed: 5, Missed: 1, Slots: marks,
 	}
 	if c := current(19); c == nil || *c != want {
@@ -159,7 +158,7 @@ func TestGapIsShownUntilItIsFilled(t *testing.T) {
 	f, gap := newFixture(t), fsm.UncountedSlots{First: slotNow, Last: slotNow + 119}
 	f.OwnCount, f.State.History = control.OwnCount{}, nil // the first grant would be blamed
 	f.at(60, fsm.NoteGap{Gap: gap})
-	want := []wire.Uncounted{{Since: format.Slot(gap.First), Until: format.Slot(gap.Last + 1)}}
+	want := []wire.Uncounted{{Since: FormatSlot(gap.First), Until: FormatSlot(gap.Last + 1)}}
 	if got := f.Round().Uncounted; !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}

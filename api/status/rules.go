@@ -3,7 +3,7 @@ package status
 import (
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 )
 
 // recentPeriod is how long a one-off event raises an alert. After that it appears only in the history.

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
-	"roundtable/internal/feature/verifyrest"
 )
 
 // checkBackupAges reports planned backups and verifications that are overdue. Without a plan, there is no age limit.
@@ -66,7 +65,7 @@ func (s *Snapshot) newestBackup(t fsm.Task) (ended int64) {
 
 // checkVerificationAges reports each kind of backup whose planned verification is more than one run overdue.
 func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
-	planned := verifyrest.Kinds(s.State, p.Task)
+	planned := fsm.KindsToVerify(s.State, p.Task)
 	kinds := slices.DeleteFunc(BackupSummaries(s.State, s.Now.UnixMilli()), func(b *BackupSummary) bool {
 		return b.Repository != p.Task.Repository || !slices.Contains(planned, b.Kind)
 	})
@@ -77,7 +76,7 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	var overdue, commands []string
 	for _, b := range kinds {
 		since := s.unverifiedSince(p, b)
-		if s.hasMissedRuns(p, max(since, verifyrest.Until(s.State, p.Task, b.Kind)), runs) {
+		if s.hasMissedRuns(p, max(since, fsm.VerifyNotBefore(s.State, p.Task, b.Kind)), runs) {
 			overdue = append(overdue, "no "+b.Kind+" backup has been verified since "+timeText(since))
 			commands = append(commands, "roundtable backup verify "+b.Last+" --wait")
 		}

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
-	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/jobs/schedule"
 )
 
 // planGrace is how late a plan may start without an alert. A blackout or another operation can delay it.

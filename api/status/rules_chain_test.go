@@ -7,9 +7,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/chain/nodeargs"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/admission"
 )
 
 func isolate(r *health.Report) {
@@ -74,7 +74,7 @@ func TestMembersAreJudgedByWhatTheyDo(t *testing.T) {
 			f.report(func(r *health.Report) { r.Admission = []byte{1, 1, 2, 2} }, "a")
 			f.report(func(r *health.Report) { r.Admission = []byte{1, 1, 3, 3} }, "b")
 			f.want("warning rules_differ: standby b*differ in actor-blacklist;")
-			f.report(func(r *health.Report) { r.Admission = []byte(admission.Unreadable) }, "b")
+			f.report(func(r *health.Report) { r.Admission = []byte(nodeargs.AdmissionUnreadable) }, "b")
 			f.want("warning rules_differ: member b cannot read which transactions*")
 		},
 		"other accounts": func(f *fixture) {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // A certificate is normally renewed long before these limits.
@@ -30,7 +30,7 @@ func (s *Snapshot) checkCertificate(alerts *Alerts) {
 			Detail(", so the other members reject it; renewal needs the CA key as tls/ca.key on its host").
 			Since(ends.UnixMilli()).Severity(wire.Critical)
 	case left < certificateWarningTime:
-		d := add(" expires in "+meter.FormatDuration(left)).
+		d := add(" expires in "+textutil.FormatDuration(left)).
 			Detail(": %s", cmp.Or(problem, "it has not been renewed yet; see the member's log"))
 		if left < certificateCriticalTime {
 			d.Severity(wire.Critical)

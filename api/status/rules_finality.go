@@ -8,7 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/finalizerkey"
+	"roundtable/node/finalizer"
 )
 
 const (
@@ -36,7 +36,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 		Detail("; this costs no slots, but we are not voting").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {
 		d.Detail("; the key of member %s can be activated", id).
-			Hint("%s", finalizerkey.ActivateCommand(s.finalizerAccount(), key))
+			Hint("%s", finalizer.ActivateCommand(s.finalizerAccount(), key))
 	}
 }
 

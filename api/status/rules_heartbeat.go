@@ -7,8 +7,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/slotloss"
 )
 
 // Vitals reports whether the cluster is confirmed to be alive and producing, and if not, why. That requires a leader, a
@@ -65,13 +65,13 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 // lostToNeighbors reports whether a producer's latest window missed slots at its start or end, as adjacent producers
 // routinely cause. The losses must be within normal limits, and the cluster must have had no known fault of its own.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
-	var series slotloss.Series
+	var series health.LossSeries
 	for _, w := range s.windows() {
 		if w.Producer == latest.Producer {
 			series = series.Add(s.slotsForEdgeCheck(w), w.Missed)
 		}
 	}
-	first, last := slotloss.AtEdges(s.slotsForEdgeCheck(latest))
+	first, last := health.LostAtEdges(s.slotsForEdgeCheck(latest))
 	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 

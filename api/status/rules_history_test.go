@@ -3,13 +3,13 @@ package status
 import (
 	"testing"
 
+	"roundtable/chain/nodefiles"
 	"roundtable/cluster/health"
-	"roundtable/internal/antelope/nodehistory"
 )
 
 func TestTheRangeThatARestoreMayUse(t *testing.T) {
-	watch := health.WatchdogReport{History: nodehistory.Report{History: nodehistory.History{
-		Kinds: nodehistory.Traces, Fit: nodehistory.Range{From: 10, To: 50},
+	watch := health.WatchdogReport{History: nodefiles.HistoryReport{History: nodefiles.History{
+		Kinds: nodefiles.Traces, Fit: nodefiles.BlockRange{From: 10, To: 50},
 	}}}
 	for name, c := range map[string]struct {
 		report health.Report

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/hostloss"
+	"roundtable/cluster/serving"
 )
 
 // risksWithout returns what the cluster would lose if a member's host died now.

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
+	"roundtable/chain/nodefiles"
 	"roundtable/cluster/health"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/feature/peerlogs"
-	"roundtable/internal/feature/serving"
 )
 
 const (
@@ -195,7 +195,7 @@ func crashedWithNewBinary(s health.Stability) bool {
 // at that block, and the backup must be newer so that peers can supply the remaining blocks.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
-		fresh := after == 0 || (b.Of.Head > after && s.age(b.Created) < peerlogs.Kept)
+		fresh := after == 0 || (b.Of.Head > after && s.age(b.Created) < nodefiles.PeersKeep)
 		if b.State == fsm.BackupDone && fresh && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
 			return "roundtable backup restore latest --member %s --wait"
 		}

@@ -5,9 +5,8 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
+	"roundtable/chain/nodeargs"
 	"roundtable/fsm"
-	"roundtable/internal/feature/admission"
-	"roundtable/internal/feature/opstep"
 )
 
 // checkMembersMatch reports members that would produce differently after a failover: for different accounts, or with
@@ -16,7 +15,7 @@ func (s *Snapshot) checkMembersMatch(alerts *Alerts) {
 	holder := s.State.Lease.Holder
 	want := slices.Sorted(slices.Values(s.State.Cluster.Producers))
 	rolling := slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {
-		return o.Rolling() && !opstep.Of(o.Current().Name).Waits
+		return o.Rolling() && !fsm.TraitsOfStep(o.Current().Name).Waits
 	})
 	for _, id := range s.State.MemberIDs() {
 		has := slices.Sorted(slices.Values(s.State.Members[id].Producers))
@@ -25,11 +24,11 @@ func (s *Snapshot) checkMembersMatch(alerts *Alerts) {
 				Detail(": its config.toml has %s, the cluster has %s", strings.Join(has, ", "), strings.Join(want, ", ")).
 				Member(id)
 		}
-		if p := s.Peers[id]; p.Alive && string(p.Report.Admission) == admission.Unreadable {
+		if p := s.Peers[id]; p.Alive && string(p.Report.Admission) == nodeargs.AdmissionUnreadable {
 			alerts.Add(wire.AlertRulesDiffer, "member %s cannot read which transactions its node accepts", id).
 				Detail(", so the nodes cannot be compared; its log has the reason").Member(id).Planned(rolling)
 		}
-		options := admission.Differences(s.Peers[holder].Report.Admission, s.Peers[id].Report.Admission)
+		options := nodeargs.AdmissionDifferences(s.Peers[holder].Report.Admission, s.Peers[id].Report.Admission)
 		if len(options) > 0 && s.Peers[id].Alive {
 			alerts.Add(wire.AlertRulesDiffer,
 				"standby %s would accept different transactions than the holder %s", id, holder).

@@ -7,11 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/slotloss"
 )
 
 const (
@@ -53,8 +52,8 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 // checkMissedSlots reports the last hour's missed slots. Routine losses are only informational.
 func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 	var due, missed, burst, atStart, atEnd int
-	var first, last int64                  // start times of the first and last windows with misses
-	series := map[string]slotloss.Series{} // by producer
+	var first, last int64                    // start times of the first and last windows with misses
+	series := map[string]health.LossSeries{} // by producer
 	history := func() []*incident { return known.of(s.State.History) }
 	urgent := false
 	ongoing := false
@@ -79,7 +78,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		}
 		ownFault := s.failedDuring(w, history())
 		urgent = urgent || (s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary()))
-		if start, end := slotloss.AtEdges(s.slotsForEdgeCheck(w)); !ownFault {
+		if start, end := health.LostAtEdges(s.slotsForEdgeCheck(w)); !ownFault {
 			atStart += start
 			atEnd += end
 		}
@@ -93,7 +92,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		cause, detail = s.explainMisses(history(), missed, first, last)
 	}
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s",
-		missed, due, format.Prefixed(": ", cause))
+		missed, due, Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
 	// Latency can cost slots without a leader change, which checkElections would not report.
 	if rtt := s.majorityRoundTrip(); urgent && atStart+atEnd < missed && s.tooSlowForRaft(rtt) {

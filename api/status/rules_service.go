@@ -12,7 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/serving"
+	"roundtable/cluster/serving"
 )
 
 // NoProducer reports whether the cluster only serves clients and never signs. It also checks the local report, because

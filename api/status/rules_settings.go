@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/memberhost"
-	"roundtable/internal/feature/sharedconf"
-	"roundtable/internal/lib/hint"
+	"roundtable/cluster/hostloss"
+	"roundtable/cluster/sharedconf"
+	"roundtable/internal/hint"
 )
 
 const alertSettingsDiffer = "settings_differ"
@@ -19,7 +18,7 @@ func (s *Snapshot) checkSharedSettings(alerts *Alerts) {
 	all := hostloss.Cluster{State: s.State, Peers: s.Peers}.Differences()
 	for _, d := range all {
 		m := s.State.Members[d.Member]
-		copyLine := fmt.Sprintf(copyFormat, hint.Quote(cmp.Or(memberhost.Of(m.API, m.Raft), "HOST")))
+		copyLine := fmt.Sprintf(copyFormat, hint.Quote(cmp.Or(HostOf(m.API, m.Raft), "HOST")))
 		draft := alerts.Add(alertSettingsDiffer, "member %s", d).Member(d.Member)
 		if slices.Contains(d.Differs, sharedconf.Retention) {
 			draft.Detail("; retention is paused until the keep_ rules in config.toml match")

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/sharedconf"
+	"roundtable/cluster/hostloss"
+	"roundtable/cluster/sharedconf"
 )
 
 func TestDifferentSettingsRaiseOneWarning(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/cluster/control/operations"
+	"roundtable/chain/nodefiles"
 	"roundtable/cluster/health"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodehistory"
 )
 
 var never time.Time
@@ -395,15 +395,15 @@ func TestWatchdogAlerts(t *testing.T) {
 				"echo chain-state-db-size-mb = 20480) | roundtable config set --overlay - --wait")
 		},
 		"a node that waits rather than lose its history": func(f *fixture) {
-			h := nodehistory.Report{Folder: "/data/snapshots", History: nodehistory.History{
-				Kinds: nodehistory.StateHistory | nodehistory.Traces, Fit: nodehistory.Range{From: 10, To: 117},
+			h := nodefiles.HistoryReport{Folder: "/data/snapshots", History: nodefiles.History{
+				Kinds: nodefiles.StateHistory | nodefiles.Traces, Fit: nodefiles.BlockRange{From: 10, To: 117},
 			}}
 			watch(f, health.WatchdogReport{History: h}, "b")
 			f.want("warning snapshot_needed: the node of member b*state history and traces*from 10 to 117*/data/snapshots")
 			h.Rejected = true
 			watch(f, health.WatchdogReport{History: h}, "b")
 			f.want("warning snapshot_needed: *spring-util")
-			watch(f, health.WatchdogReport{History: nodehistory.Report{History: h.History}}, "b")
+			watch(f, health.WatchdogReport{History: nodefiles.HistoryReport{History: h.History}}, "b")
 			f.want()
 		},
 		"data set aside": func(f *fixture) {
@@ -412,7 +412,7 @@ func TestWatchdogAlerts(t *testing.T) {
 			blocks := health.WatchdogReport{Kept: health.RetainedData{Folders: 1, Dir: "/aside/7", What: "blocks", MiB: 9}}
 			watch(f, blocks, "b")
 			f.want("info data_set_aside")
-			blocks.History.Kinds = nodehistory.Traces
+			blocks.History.Kinds = nodefiles.Traces
 			watch(f, blocks, "b")
 			f.want("warning data_set_aside")
 			watch(f, health.WatchdogReport{}, "b")

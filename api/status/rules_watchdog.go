@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/nodefiles"
 	"roundtable/cluster/health"
-	"roundtable/internal/antelope/statesize"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/feature/peerlogs"
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // checkWatchdogs reports nodes that receive no blocks or are running out of space.
@@ -60,7 +60,7 @@ func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.Watc
 func (s *Snapshot) addStranded(alerts *Alerts, id string) {
 	r := s.Peers[id].Report
 	d := alerts.Add(alert.NodeStranded, "the node of member %s is stuck at an old block", id).
-		Detail(": %s", peerlogs.Explain(r.Head.Num)).Member(id)
+		Detail(": %s", nodefiles.ExplainPeerLogs(r.Head.Num)).Member(id)
 	if r.Watch.History.Kept() {
 		d.Detail("; a restore %s", r.Watch.History.Loss())
 	} else {
@@ -116,16 +116,16 @@ func (s *Snapshot) urgency(id string, r health.LowSpace) int {
 }
 
 func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
-	switch next := statesize.Next(size, limit); {
+	switch next := nodeargs.NextStateSize(size, limit); {
 	case next == 0:
 		d.Detail("; a larger one would not fit in %s of memory: add memory or swap, or use database-map-mode = mapped",
-			meter.FormatSize(int64(limit)<<20))
+			textutil.FormatSize(int64(limit)<<20))
 	case len(inArgs) > 0:
-		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
+		d.Detail("; raise --%s to %d in node.args of %s", nodeargs.StateSizeOption, next, strings.Join(inArgs, ", "))
 	default:
 		// Without the &&, a failed read would replace the whole overlay with just the new setting.
 		d.Hint("old=$(roundtable config get overlay) && (echo \"$old\" | grep -v %s; echo %[1]s = %d) | "+
-			"roundtable config set --overlay - --wait", statesize.Option, next)
+			"roundtable config set --overlay - --wait", nodeargs.StateSizeOption, next)
 	}
 }
 
@@ -146,7 +146,7 @@ func (s *Snapshot) describeSpace(d *Draft, id string, r health.LowSpace) *Draft 
 		producing := s.Held() || s.signedWithoutQuorum()
 		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(producing)
 	}
-	d.Detail(": %s are left until nodeos stops", meter.FormatSize(int64(r.Left)<<20)).Member(id)
+	d.Detail(": %s are left until nodeos stops", textutil.FormatSize(int64(r.Left)<<20)).Member(id)
 	if !r.Tight {
 		return d.Severity(wire.Warning)
 	}
@@ -169,7 +169,7 @@ func (s *Snapshot) checkDataSetAside(alerts *Alerts) {
 		routine := k.What == "blocks" && !s.State.Cluster.NoProducer && !s.State.Members[id].Reader &&
 			!s.Peers[id].Report.Watch.History.Kept()
 		alerts.Add(wire.AlertDataSetAside, "member %s has set aside %s that may exist nowhere else", id, k.What).
-			Detail(": %s in %s; move or delete it yourself", meter.FormatSize(k.MiB<<20), where).
+			Detail(": %s in %s; move or delete it yourself", textutil.FormatSize(k.MiB<<20), where).
 			Member(id).Planned(routine)
 	}
 }

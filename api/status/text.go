@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // timeText formats Unix milliseconds for use in a sentence. It returns "" for 0.
@@ -16,7 +16,7 @@ func timeText(ms int64) string {
 }
 
 func secondsText[N int | int64 | float64](seconds N) string {
-	return meter.FormatDuration(time.Duration(seconds) * time.Second)
+	return textutil.FormatDuration(time.Duration(seconds) * time.Second)
 }
 
 func slotsText(n int) string {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -128,14 +127,14 @@ func operationText(o fsm.Operation) string {
 	text := o.Kind + " of " + strings.Join(operationMembers(o), ", ")
 	switch {
 	case o.Handoff != nil:
-		text = "handoff" + format.Prefixed(" from ", o.Handoff.From) + " to " + o.Handoff.To
+		text = "handoff" + Prefixed(" from ", o.Handoff.From) + " to " + o.Handoff.To
 	case o.Roll != nil && o.Roll.Upgrade != nil:
 		text += " to " + o.Roll.Upgrade.Tag
 	case o.Kind == fsm.KindRollout:
 		text = "configuration rollout to " + strings.Join(o.Roll.Members, ", ")
 	}
 	if o.Outcome != fsm.Done {
-		text += " " + string(o.Outcome) + format.Prefixed(": ", fsm.ShownText(o.Reason))
+		text += " " + string(o.Outcome) + Prefixed(": ", fsm.ShownText(o.Reason))
 	}
 	return text
 }

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // flapWindow is how long an alert may be absent and still keep its start time.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // maxHarmlessOffset is how far a clock can be off without putting any certificate in doubt.
@@ -22,5 +22,5 @@ func (s *Snapshot) wrongClockText(id string) string {
 		direction = "behind"
 	}
 	return fmt.Sprintf("the clock of %s is %s %s, which can make certificates invalid: correct it first",
-		id, meter.FormatDuration(offset.Abs()), direction)
+		id, textutil.FormatDuration(offset.Abs()), direction)
 }

@@ -16,8 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
-
-	"roundtable/internal/lib/s3params"
 )
 
 // awsConfig takes the region and credentials from the URL, then environment variables, then the AWS tools' default
@@ -31,14 +29,14 @@ func awsConfig(
 	}
 	// Bucket does its own retries, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
 	// effect.
-	if err := s3params.CheckQuery(q); err != nil {
+	if err := checkS3Query(q); err != nil {
 		return cfg, problem(BadURL, err, "")
 	}
 	role := q.Get("role")
 	sums := map[string]string{"request_checksum_calculation": "", "response_checksum_validation": ""}
 	for name := range sums {
 		sums[name] = strings.ToLower(cmp.Or(q.Get(name), env.get("AWS_"+strings.ToUpper(name))))
-		if err := s3params.CheckChecksumMode(name, sums[name]); err != nil {
+		if err := checkChecksumMode(name, sums[name]); err != nil {
 			return cfg, problem(BadURL, err, "")
 		}
 	}

@@ -8,8 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/textlimit"
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
 )
 
 // decodedFiles hands a user's files to the AWS library, which takes only paths, and overlooks a section that follows a
@@ -29,7 +28,7 @@ func (d *decodedFiles) paths(files []string) (paths []string, err error) {
 }
 
 func (d *decodedFiles) path(file string) (string, error) {
-	content, _ := textlimit.ReadFile(file) // the library decides what an unreadable file means
+	content, _ := textfile.ReadBytes(file) // the library decides what an unreadable file means
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)

@@ -6,12 +6,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/config"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestAWSFilesAsUsersSaveThem(t *testing.T) {
-	for form, saved := range files.AsSaved("[default]\naws_access_key_id = id\naws_secret_access_key = secret\n") {
-		creds := awsCredentials{credentialsFiles: []string{files.Write(t, filepath.Join(t.TempDir(), "aws"), saved)}}
+	for form, saved := range kit.AsSaved("[default]\naws_access_key_id = id\naws_secret_access_key = secret\n") {
+		creds := awsCredentials{credentialsFiles: []string{kit.WriteFile(t, filepath.Join(t.TempDir(), "aws"), saved)}}
 		decoded := new(decodedFiles)
 		if err := creds.decode(decoded); err != nil {
 			t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 func openAzure(u *url.URL, prefix string, env *environment, o Options) (driver, error) {

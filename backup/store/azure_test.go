@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/backup/store/storetest"
+	"roundtable/backup/backuptest"
 )
 
 // azurite implements the parts of Azure's blob service that a store needs, after
@@ -114,7 +114,7 @@ func azure(t *testing.T) (*azurite, string) {
 }
 
 func TestAzure(t *testing.T) {
-	storetest.Suite(t, func(t *testing.T) backup.Store {
+	backuptest.StoreSuite(t, func(t *testing.T) backup.Store {
 		_, query := azure(t)
 		o := noRetries
 		o.Env = []string{"AZURE_STORAGE_KEY=" + azureKey}

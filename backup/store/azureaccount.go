@@ -18,8 +18,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
-	"roundtable/internal/lib/textlimit"
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
 )
 
 // azureAccount is an account's address.
@@ -195,7 +194,7 @@ func azurePrincipal(env *environment, client string, o policy.ClientOptions) (az
 
 // readCertificate reads a file in either of the formats that Azure's library takes: PEM, which is text, or PKCS #12.
 func readCertificate(file string) ([]byte, error) {
-	content, err := textlimit.ReadFile(file)
+	content, err := textfile.ReadBytes(file)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
-	"roundtable/internal/lib/netfault"
+	"roundtable/internal/netfault"
 )
 
 // azureSignIn gets tokens from a credential, and watches the requests that this takes.

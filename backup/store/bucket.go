@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
 )
 
 // Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context is done.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/testobject"
 )
 
 // Check tests everything a repository needs: it writes an object, checks that overwriting it is refused, then reads,
@@ -17,7 +16,7 @@ import (
 // because they lacked delete permission.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.withShortRetries()
-	name := testobject.NewName()
+	name := backup.NewCheckObjectName()
 	body := []byte("roundtable was here: " + rand.Text())
 	if err := quick.Put(ctx, name, body); err != nil {
 		return err
@@ -86,8 +85,8 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 			b.url, backup.CheckAt)
 	}
 	for _, o := range others {
-		old := own.Modified.Sub(o.Modified) > testobject.AbandonedAfter
-		if old && testobject.Is(o.Name) {
+		old := own.Modified.Sub(o.Modified) > backup.CheckObjectAbandonedAfter
+		if old && backup.IsCheckObject(o.Name) {
 			leftovers = append(leftovers, o.Name)
 		}
 	}

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/internal/lib/fileaccess"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/stuck"
-	"roundtable/textfile"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
+	"roundtable/internal/stuck"
+	"roundtable/internal/textfile"
 )
 
 // maxEnv is the maximum size of a credentials file, in bytes.
@@ -25,7 +25,7 @@ const maxEnv = 64 << 10
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
 // ReadEnv reads a credentials file for Options.Env: shell-style assignments, with comments, quotes and export. The file
-// must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never quote a value or a
+// must belong to the process's user or root and pass fsutil.CheckPrivate. Errors never quote a value or a
 // nonexistent path.
 func ReadEnv(path string) ([]string, error) {
 	env, err := stuck.Try(path, func() ([]string, error) { return readEnv(path) })
@@ -53,7 +53,7 @@ func readEnv(path string) ([]string, error) {
 	switch s, ok := info.Sys().(*syscall.Stat_t); {
 	case !info.Mode().IsRegular():
 		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
-	case fileaccess.CheckPrivate(path, info) != nil:
+	case fsutil.CheckPrivate(path, info) != nil:
 		return nil, &Problem{
 			Code: BadEnv, Message: path, Hint: "chmod 600 " + hint.Quote(path), Err: errors.New("other users can read it"),
 		}

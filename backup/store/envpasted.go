@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
 )
 
 // asciiVariable matches the variables whose values a provider issues. A letter beyond ASCII in one is a mistake.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/fsutil"
 )
 
 // fileVariable matches the variables of a credentials file that name another file.
@@ -15,7 +15,7 @@ var fileVariable = regexp.MustCompile(`_FILE$|_PATH$|^AWS_CA_BUNDLE$|^GOOGLE_APP
 // resolveFiles makes the relative paths in a credentials file start in its folder. A value that names no file there
 // stays as it is, since it may be a secret that was pasted by mistake.
 func resolveFiles(env []string, envFile string) {
-	dir, err := userpath.Abs(filepath.Dir(envFile))
+	dir, err := fsutil.Abs(filepath.Dir(envFile))
 	if err != nil {
 		return
 	}
@@ -24,7 +24,7 @@ func resolveFiles(env []string, envFile string) {
 		if !fileVariable.MatchString(name) || filepath.IsAbs(value) {
 			continue
 		}
-		if found := userpath.InFileOrHere(dir, value, isFile); isFile(found.Path) {
+		if found := fsutil.PathInFileOrHere(dir, value, isFile); isFile(found.Path) {
 			env[i] = name + "=" + found.Path
 		}
 	}

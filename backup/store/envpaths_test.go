@@ -7,14 +7,14 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/test/files"
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
+	"roundtable/test/kit"
 )
 
 func TestPathsInACredentialsFile(t *testing.T) {
 	dir, service := t.TempDir(), t.TempDir()
-	beside := files.Write(t, filepath.Join(dir, "key.json"), "{}")
-	files.Write(t, filepath.Join(service, "in-use.json"), "{}")
+	beside := kit.WriteFile(t, filepath.Join(dir, "key.json"), "{}")
+	kit.WriteFile(t, filepath.Join(service, "in-use.json"), "{}")
 	t.Chdir(service)
 	for line, want := range map[string]string{
 		googleKeyFile + "=key.json":    googleKeyFile + "=" + beside,
@@ -22,7 +22,7 @@ func TestPathsInACredentialsFile(t *testing.T) {
 		googleKeyFile + "=pasted":      googleKeyFile + "=pasted",
 		"AWS_PROFILE=key.json":         "AWS_PROFILE=key.json",
 	} {
-		got, err := ReadEnv(files.Write(t, filepath.Join(dir, "store.env"), line))
+		got, err := ReadEnv(kit.WriteFile(t, filepath.Join(dir, "store.env"), line))
 		if err != nil || len(got) != 1 || got[0] != want {
 			t.Errorf("%s: got %q and %v, want %s", line, got, err, want)
 		}
@@ -30,8 +30,8 @@ func TestPathsInACredentialsFile(t *testing.T) {
 }
 
 func TestAServiceAccountAsUsersSaveIt(t *testing.T) {
-	for form, saved := range files.AsSaved("{\n\"type\": \"service_account\"\n}\n") {
-		got, err := readNamedFile(googleKeyFile, files.Write(t, filepath.Join(t.TempDir(), "key.json"), saved), textfile.ReadTidy)
+	for form, saved := range kit.AsSaved("{\n\"type\": \"service_account\"\n}\n") {
+		got, err := readNamedFile(googleKeyFile, kit.WriteFile(t, filepath.Join(t.TempDir(), "key.json"), saved), textfile.ReadTidy)
 		if err != nil || !json.Valid(got) {
 			t.Errorf("%s: got %q and %v, want JSON", form, got, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
 )
 
 // A credentials file is parsed like shell assignments, but nothing in it is ever run. Unlike in a shell, spaces around

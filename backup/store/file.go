@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
-	"roundtable/durable"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/stuck"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/stuck"
 )
 
 // unfinishedDir is the store's subfolder for files being written. They are renamed once complete and synced. Each

@@ -3,7 +3,7 @@ package store
 import (
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // meaningOfEIO returns what a failed read says about a file. Only a local disk's EIO is evidence of damage: a soft NFS

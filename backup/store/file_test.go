@@ -18,8 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/testobject"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // writeForever makes the test binary write slowly into a store until it is killed.
@@ -54,7 +53,7 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 		}
 		return held
 	}
-	poll.Value(t, 20*time.Second, "the writer's unfinished file", left, func(n int) bool { return n > 0 })
+	kit.AwaitValue(t, 20*time.Second, "the writer's unfinished file", left, func(n int) bool { return n > 0 })
 	alive := open(t, "file://"+dir, noRetries)
 	if left() != 1 {
 		t.Error("what a living one writes was swept")
@@ -107,9 +106,9 @@ func TestFolderThatIsNotThere(t *testing.T) {
 func TestCheckTidiesUp(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, "file://"+dir, noRetries)
-	const old = 2 * testobject.AbandonedAfter
-	young := testobject.NewName()
-	ages := map[string]time.Duration{testobject.NewName(): old, young: 0, "check/notes": old, "packs/old": old}
+	const old = 2 * backup.CheckObjectAbandonedAfter
+	young := backup.NewCheckObjectName()
+	ages := map[string]time.Duration{backup.NewCheckObjectName(): old, young: 0, "check/notes": old, "packs/old": old}
 	for name, age := range ages {
 		at := time.Now().Add(-age)
 		if err := errors.Join(b.Put(t.Context(), name, []byte("x")), os.Chtimes(filepath.Join(dir, name), at, at)); err != nil {

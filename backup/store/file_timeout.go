@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/hang"
-	"roundtable/internal/lib/stuck"
+	"roundtable/internal/stuck"
 )
 
 // timedFolder is a folder whose operations return even if its file system hangs. A system call that waits for a
@@ -54,7 +53,7 @@ func untilStalled[T any](
 	ctx = context.WithValue(ctx, progressKey{}, &last)
 	noteProgress(ctx)
 	stalled := fmt.Errorf("%w for %s", stuck.ErrNoAnswer, limit)
-	ctx, cancel := hang.WithTimeout(ctx, limit, stalled, func() time.Duration { return time.Since(*last.Load()) })
+	ctx, cancel := stuck.WithHangTimeout(ctx, limit, stalled, func() time.Duration { return time.Since(*last.Load()) })
 	defer cancel()
 	value, err := stuck.Call(ctx, root, stuck.Grace, func() (T, error) { return operation(ctx) })
 	if err != nil && errors.Is(context.Cause(ctx), stalled) {

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/stuck"
-	"roundtable/internal/lib/stuck/stucktest"
+	"roundtable/internal/stuck"
+	"roundtable/internal/stuck/stucktest"
 )
 
 func TestAReadThatHangsEnds(t *testing.T) {

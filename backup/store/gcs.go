@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 func TestGCSRefuses(t *testing.T) {
-	server := servers.GCS(t, "kept")
+	server := fakes.GCS(t, "kept")
 	query := "?endpoint=" + url.QueryEscape(server.URL)
 	errs := tryAllOperations(t, open(t, "gs://none"+query, noRetries))
 	for _, what := range []string{"put", "list", "check"} {

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
-	"roundtable/internal/lib/netfault"
-	"roundtable/textfile"
+	"roundtable/internal/netfault"
+	"roundtable/internal/textfile"
 )
 
 // googleScope permits a token to read, write and delete objects.

@@ -13,8 +13,8 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
 )
 
 // guard is the mechanism that keeps a bucket from replacing an object. A repository depends on this: two processes may

@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"roundtable/backup"
-	"roundtable/backup/store/storetest"
-	"roundtable/test/servers"
+	"roundtable/backup/backuptest"
+	"roundtable/test/fakes"
 )
 
 // TestWithoutConditions runs the suite on buckets that refuse If-None-Match: Alibaba's have a header of their own,
@@ -27,7 +27,7 @@ func TestWithoutConditions(t *testing.T) {
 		"versions":            func() *s3Mock { return &s3Mock{versioned: true} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			storetest.Suite(t, func(t *testing.T) backup.Store { return open(t, mock().url(t, "kept/at"), Options{}) })
+			backuptest.StoreSuite(t, func(t *testing.T) backup.Store { return open(t, mock().url(t, "kept/at"), Options{}) })
 		})
 	}
 }
@@ -211,7 +211,7 @@ func TestTwoWriters(t *testing.T) {
 
 // TestVersionsOnServer uses a real server with versions, and a proxy that refuses conditions as Backblaze does.
 func TestVersionsOnServer(t *testing.T) {
-	server := servers.S3Versioned(t)
+	server := fakes.S3Versioned(t)
 	makeBucket(t, server, "kept", "")
 	enableVersions(t, server, "kept")
 	to, err := url.Parse(server.URL)
@@ -236,7 +236,7 @@ func TestVersionsOnServer(t *testing.T) {
 	defer proxy.Close()
 	server.URL = proxy.URL
 	var count atomic.Int32
-	storetest.Suite(t, func(t *testing.T) backup.Store {
+	backuptest.StoreSuite(t, func(t *testing.T) backup.Store {
 		return open(t, s3URL(server, fmt.Sprintf("kept/at/%d", count.Add(1))), Options{Env: rootOf()})
 	})
 	if err := open(t, s3URL(server, "kept"), Options{Env: rootOf()}).Check(t.Context()); err != nil {

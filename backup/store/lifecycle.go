@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"roundtable/internal/feature/deletion"
 )
 
 const (
@@ -54,8 +52,8 @@ func (e lifecycleRule) covers(prefix string) bool { return strings.HasPrefix(pre
 // Deletion determines whether deleting the objects under a prefix frees their space, and whether a lifecycle rule
 // endangers any of the store's objects. An empty prefix means a backup repository. Deletion is read-only, and needs
 // fewer permissions after a successful Check.
-func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
-	frees := deletion.Finding{Effect: deletion.Frees, Detail: "deleting frees space"}
+func (b *Bucket) Deletion(ctx context.Context, prefix string) DeletionFinding {
+	frees := DeletionFinding{Effect: DeletionFrees, Detail: "deleting frees space"}
 	c := b.driver.asCloud()
 	if c == nil {
 		return frees
@@ -85,8 +83,8 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		return err
 	})
 	if found := dangerousRules(rules, c.prefix, ours); len(found) > 0 {
-		return deletion.Finding{
-			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ", which " + loss,
+		return DeletionFinding{
+			Effect: DeletionDestroys, Detail: strings.Join(found, "; ") + ", which " + loss,
 			Hint: "change the bucket's rules to delete or archive only old versions",
 		}
 	}
@@ -94,19 +92,19 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	case unversioned && rulesErr == nil:
 		return frees
 	case unversioned:
-		return deletion.Finding{
-			Effect: deletion.Unknown,
+		return DeletionFinding{
+			Effect: DeletionUnknown,
 			Detail: "it is unknown whether a lifecycle rule deletes or archives Roundtable's objects: " + rulesErr.Error(),
 			Hint:   "check in the provider's console that no rule does, or grant the permission if one is missing",
 		}
 	}
 	if days, ok := expiresAfter(rules, prefix); ok {
-		return deletion.Finding{
-			Effect: deletion.Expires, Detail: fmt.Sprintf("deleting frees space after a %d-day delay", days),
+		return DeletionFinding{
+			Effect: DeletionExpires, Detail: fmt.Sprintf("deleting frees space after a %d-day delay", days),
 		}
 	}
 
-	f := deletion.Finding{Effect: deletion.Unknown, Rule: c.suggestRule(prefix), RulesRead: rulesErr == nil}
+	f := DeletionFinding{Effect: DeletionUnknown, Rule: c.suggestRule(prefix), RulesRead: rulesErr == nil}
 	switch {
 	case versionsErr != nil:
 		f.Detail = "it is unknown whether the bucket keeps deleted objects: " + versionsErr.Error()
@@ -116,7 +114,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 			rulesErr.Error()
 		f.Hint = "make sure that the bucket has a lifecycle rule like this"
 	default:
-		f.Effect = deletion.Keeps
+		f.Effect = DeletionKeeps
 		f.Detail = "deleting frees nothing: the bucket keeps old versions, and no lifecycle rule expires them all"
 		f.Hint = "add this lifecycle rule to the bucket"
 	}

@@ -7,17 +7,15 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"roundtable/internal/feature/deletion"
 )
 
-func expectDeletion(t *testing.T, b *Bucket, want deletion.Effect, detail string) {
+func expectDeletion(t *testing.T, b *Bucket, want DeletionEffect, detail string) {
 	t.Helper()
 	got := b.Deletion(t.Context(), "")
 	if got.Effect != want || !strings.Contains(got.Detail, detail) {
 		t.Errorf("got %+v, want effect %q and %q in the detail", got, want, detail)
 	}
-	needsRule := want == deletion.Keeps || want == deletion.Unknown && !strings.Contains(got.Detail, "Roundtable's objects")
+	needsRule := want == DeletionKeeps || want == DeletionUnknown && !strings.Contains(got.Detail, "Roundtable's objects")
 	if needsRule && (!json.Valid([]byte(got.Rule)) || !strings.Contains(got.Rule, `at/"`)) {
 		t.Errorf("rule = %s, want JSON with the prefix", got.Rule)
 	}
@@ -55,13 +53,13 @@ func TestDeletionByS3Rules(t *testing.T) {
 	)
 	expire := element("NoncurrentVersionExpiration", days)
 	filtered := func(filter string) string { return on + expire + element("Filter", filter) }
-	for want, rules := range map[deletion.Effect]map[string]string{
-		deletion.Expires: {
+	for want, rules := range map[DeletionEffect]map[string]string{
+		DeletionExpires: {
 			"whole bucket":   filtered(""),
 			"our prefix":     filtered("<Prefix>at/</Prefix>"),
 			"shorter prefix": filtered("<And><Prefix>a</Prefix></And>"),
 		},
-		deletion.Destroys: {
+		DeletionDestroys: {
 			"current versions": on + element("Expiration", "<Days>3</Days>"),
 			"large objects": on + element("Expiration", "<Days>3</Days>") +
 				element("Filter", element("ObjectSizeGreaterThan", "100")),
@@ -69,7 +67,7 @@ func TestDeletionByS3Rules(t *testing.T) {
 				element("Transition", element("StorageClass", "DEEP_ARCHIVE")),
 			"all versions": on + expire + element("Expiration", "<Days>30</Days>"),
 		},
-		deletion.Keeps: {
+		DeletionKeeps: {
 			"online class":        on + element("Transition", element("StorageClass", "STANDARD_IA")),
 			"others' objects":     on + "<Prefix>at/logs/</Prefix>" + element("Expiration", "<Days>3</Days>"),
 			"disabled":            "<Status>Disabled</Status>" + expire,
@@ -98,16 +96,16 @@ func TestDeletionWhenS3Refuses(t *testing.T) {
 		versioned bool
 		status    int
 		code      string
-		want      deletion.Effect
+		want      DeletionEffect
 		detail    string
 	}{
-		{false, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
-		{false, http.StatusOK, "Unrelated", deletion.Unknown, "Roundtable's objects"},
-		{false, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Frees, ""},
-		{true, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Keeps, "frees nothing"},
-		{true, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
-		{true, http.StatusNotImplemented, "NotImplemented", deletion.Unknown, "does not show"},
-		{true, http.StatusServiceUnavailable, "SlowDown", deletion.Unknown, "SlowDown"},
+		{false, http.StatusForbidden, "AccessDenied", DeletionUnknown, "lack s3:GetLifecycleConfiguration"},
+		{false, http.StatusOK, "Unrelated", DeletionUnknown, "Roundtable's objects"},
+		{false, http.StatusNotFound, "NoSuchLifecycleConfiguration", DeletionFrees, ""},
+		{true, http.StatusNotFound, "NoSuchLifecycleConfiguration", DeletionKeeps, "frees nothing"},
+		{true, http.StatusForbidden, "AccessDenied", DeletionUnknown, "lack s3:GetLifecycleConfiguration"},
+		{true, http.StatusNotImplemented, "NotImplemented", DeletionUnknown, "does not show"},
+		{true, http.StatusServiceUnavailable, "SlowDown", DeletionUnknown, "SlowDown"},
 	} {
 		b := checkedS3(t, c.versioned, func(w http.ResponseWriter) { s3Refuse(w, c.status, c.code) })
 		expectDeletion(t, b, c.want, c.detail)
@@ -123,18 +121,18 @@ func TestDeletionOnGCS(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		settings, versions string // "": denied
-		want               deletion.Effect
+		want               DeletionEffect
 	}{
-		"no versioning":       {"{}", "", deletion.Frees},
-		"no rule":             {withRule(""), "", deletion.Keeps},
-		"suggested rule":      {withRule(new(gcsBucket).suggestRule("at/")), "", deletion.Expires},
-		"other prefix":        {withRule(new(gcsBucket).suggestRule("logs/")), "", deletion.Keeps},
-		"noncurrent":          {when(`"isLive":false,"age":3`), "", deletion.Expires},
-		"live":                {when(`"isLive":true,"age":3`), "", deletion.Destroys},
-		"spares a version":    {when(`"isLive":false,"numNewerVersions":1`), "", deletion.Keeps},
-		"denied, no versions": {"", "{}", deletion.Unknown},
-		"one storage class":   {when(`"age":30,"matchesStorageClass":["STANDARD"]`), "", deletion.Destroys},
-		"denied, a version":   {"", `{"items":[{}]}`, deletion.Unknown},
+		"no versioning":       {"{}", "", DeletionFrees},
+		"no rule":             {withRule(""), "", DeletionKeeps},
+		"suggested rule":      {withRule(new(gcsBucket).suggestRule("at/")), "", DeletionExpires},
+		"other prefix":        {withRule(new(gcsBucket).suggestRule("logs/")), "", DeletionKeeps},
+		"noncurrent":          {when(`"isLive":false,"age":3`), "", DeletionExpires},
+		"live":                {when(`"isLive":true,"age":3`), "", DeletionDestroys},
+		"spares a version":    {when(`"isLive":false,"numNewerVersions":1`), "", DeletionKeeps},
+		"denied, no versions": {"", "{}", DeletionUnknown},
+		"one storage class":   {when(`"age":30,"matchesStorageClass":["STANDARD"]`), "", DeletionDestroys},
+		"denied, a version":   {"", `{"items":[{}]}`, DeletionUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -156,11 +154,11 @@ func TestDeletionOnAzure(t *testing.T) {
 	o := Options{Patience: -1, Env: []string{"AZURE_STORAGE_KEY=" + azureKey}}
 	_, query := azure(t)
 	b := open(t, "azblob://kept/at"+query, o)
-	expectDeletion(t, b, deletion.Unknown, "no blob")
+	expectDeletion(t, b, DeletionUnknown, "no blob")
 	if err := b.Check(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectDeletion(t, b, deletion.Unknown, "does not show")
+	expectDeletion(t, b, DeletionUnknown, "does not show")
 
 	versioned := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got := r.URL.Query().Get("include"); got != "versions" {
@@ -171,7 +169,7 @@ func TestDeletionOnAzure(t *testing.T) {
 	}))
 	t.Cleanup(versioned.Close)
 	b = open(t, "azblob://kept/at?storage_account=account&protocol=http&domain="+versioned.Listener.Addr().String(), o)
-	expectDeletion(t, b, deletion.Unknown, "as old versions")
+	expectDeletion(t, b, DeletionUnknown, "as old versions")
 }
 
 func TestEachDangerousRuleIsNamed(t *testing.T) {
@@ -179,5 +177,5 @@ func TestEachDangerousRuleIsNamed(t *testing.T) {
 		const rule = "<Status>Enabled</Status><Expiration><Days>3</Days></Expiration></Rule>"
 		_, _ = io.WriteString(w, "<Rules><Rule><ID>tidy</ID>"+rule+"<Rule>"+rule+"</Rules>")
 	})
-	expectDeletion(t, b, deletion.Destroys, `rule "tidy" expires current objects; lifecycle rule 2 expires`)
+	expectDeletion(t, b, DeletionDestroys, `rule "tidy" expires current objects; lifecycle rule 2 expires`)
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"roundtable/internal/lib/netfault"
+	"roundtable/internal/netfault"
 )
 
 // maxSkew is the largest tolerated clock difference. S3 and Azure reject requests at 15 min, Google at 5 to 10.

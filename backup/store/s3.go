@@ -19,8 +19,8 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/backoff"
-	"roundtable/internal/lib/netfault"
+	"roundtable/internal/backoff"
+	"roundtable/internal/netfault"
 )
 
 // openS3 adds defaults for stores other than Amazon's: with an endpoint, it uses path-style addressing, omits

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 // expectProblem checks an error's code, that it has a hint, and that it contains no secret.
@@ -26,7 +26,7 @@ func expectProblem(t *testing.T, err error, want Code) {
 		t.Errorf("%v (%s) is no %q (hint: %q)", err, CodeOf(err), string(want), Hint(err))
 		return
 	}
-	for _, secret := range []string{servers.RootSecret, "wrong-secret", "reader-secret", "writer-secret", "keeper-secret"} {
+	for _, secret := range []string{fakes.S3RootSecret, "wrong-secret", "reader-secret", "writer-secret", "keeper-secret"} {
 		if strings.Contains(fmt.Sprintf("%v %+v", err, err), secret) {
 			t.Errorf("a secret is in it: %v", err)
 		}
@@ -45,9 +45,9 @@ func tryAllOperations(t *testing.T, b *Bucket) map[string]error {
 }
 
 func TestS3Refuses(t *testing.T) {
-	reader, writer := servers.User{Key: "reader", Secret: "reader-secret"}, servers.User{Key: "writer", Secret: "writer-secret"}
-	keeper := servers.User{Key: "keeper", Secret: "keeper-secret"}
-	server := servers.S3(t, reader, writer, keeper)
+	reader, writer := fakes.S3User{Key: "reader", Secret: "reader-secret"}, fakes.S3User{Key: "writer", Secret: "writer-secret"}
+	keeper := fakes.S3User{Key: "keeper", Secret: "keeper-secret"}
+	server := fakes.S3(t, reader, writer, keeper)
 	policy := func(bucket string) string {
 		return fmt.Sprintf(`{"Version":"2012-10-17","Statement":[
 			{"Effect":"Allow","Principal":{"AWS":["keeper"]},"Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::%[1]s"]},
@@ -61,11 +61,11 @@ func TestS3Refuses(t *testing.T) {
 		o.Env = envOf(key, secret)
 		return open(t, s3URL(server, bucket), o)
 	}
-	if err := as("kept", servers.RootKey, servers.RootSecret).Put(t.Context(), "packs/there", []byte("x")); err != nil {
+	if err := as("kept", fakes.S3RootKey, fakes.S3RootSecret).Put(t.Context(), "packs/there", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	t.Run("wrong secret", func(t *testing.T) {
-		for _, err := range tryAllOperations(t, as("kept", servers.RootKey, "wrong-secret")) {
+		for _, err := range tryAllOperations(t, as("kept", fakes.S3RootKey, "wrong-secret")) {
 			expectProblem(t, err, Credentials)
 		}
 	})
@@ -75,7 +75,7 @@ func TestS3Refuses(t *testing.T) {
 		}
 	})
 	t.Run("no bucket", func(t *testing.T) {
-		for _, err := range tryAllOperations(t, as("none", servers.RootKey, servers.RootSecret)) {
+		for _, err := range tryAllOperations(t, as("none", fakes.S3RootKey, fakes.S3RootSecret)) {
 			expectProblem(t, err, NoBucket)
 		}
 	})
@@ -114,7 +114,7 @@ func TestS3Refuses(t *testing.T) {
 	})
 	t.Run("nobody answers", func(t *testing.T) {
 		server.Kill()
-		for _, err := range tryAllOperations(t, as("kept", servers.RootKey, servers.RootSecret)) {
+		for _, err := range tryAllOperations(t, as("kept", fakes.S3RootKey, fakes.S3RootSecret)) {
 			expectProblem(t, err, Unreachable)
 		}
 	})
@@ -122,7 +122,7 @@ func TestS3Refuses(t *testing.T) {
 
 // TestS3Clock uses a proxy that makes the server's clock appear half an hour ahead.
 func TestS3Clock(t *testing.T) {
-	server := servers.S3(t)
+	server := fakes.S3(t)
 	makeBucket(t, server, "kept", "")
 	to, err := url.Parse(server.URL)
 	if err != nil {
@@ -159,7 +159,7 @@ func TestS3Clock(t *testing.T) {
 
 // TestS3IsKilled kills the server while an object is written, and restarts it.
 func TestS3IsKilled(t *testing.T) {
-	server := servers.S3(t)
+	server := fakes.S3(t)
 	makeBucket(t, server, "kept", "")
 	var retries atomic.Int32
 	down := make(chan error, 1)
@@ -187,7 +187,7 @@ func TestS3IsKilled(t *testing.T) {
 }
 
 func TestS3Full(t *testing.T) {
-	server := servers.S3In(t, mountSmallFS(t, "2m"))
+	server := fakes.S3In(t, mountSmallFS(t, "2m"))
 	makeBucket(t, server, "kept", "")
 	o := noRetries
 	o.Env = rootOf()
@@ -202,7 +202,7 @@ func TestS3Full(t *testing.T) {
 // TestLostAnswer uses a proxy that drops the response to a successful write: the second attempt recognises the object
 // as its own.
 func TestLostAnswer(t *testing.T) {
-	server := servers.S3(t)
+	server := fakes.S3(t)
 	makeBucket(t, server, "kept", "")
 	to, err := url.Parse(server.URL)
 	if err != nil {
@@ -236,7 +236,7 @@ func TestLostAnswer(t *testing.T) {
 }
 
 func TestS3WithoutCredentials(t *testing.T) {
-	server := servers.S3(t)
+	server := fakes.S3(t)
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE"} {
 		t.Setenv(name, "")
 	}
@@ -245,7 +245,7 @@ func TestS3WithoutCredentials(t *testing.T) {
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(home, "none"))
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	expectProblem(t, open(t, s3URL(server, "kept"), noRetries).Put(t.Context(), "config", nil), Credentials)
-	if err := os.WriteFile(filepath.Join(home, "env"), []byte("AWS_ACCESS_KEY_ID="+servers.RootKey+"\nAWS_SECRET_ACCESS_KEY='"+servers.RootSecret+"'\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(home, "env"), []byte("AWS_ACCESS_KEY_ID="+fakes.S3RootKey+"\nAWS_SECRET_ACCESS_KEY='"+fakes.S3RootSecret+"'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	env, err := ReadEnv(filepath.Join(home, "env"))

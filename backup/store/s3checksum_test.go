@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"roundtable/backup"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 func TestUploadsHaveContentMD5(t *testing.T) {
@@ -29,7 +29,7 @@ func TestUploadsHaveContentMD5(t *testing.T) {
 }
 
 func TestObjectLock(t *testing.T) {
-	server := servers.S3Versioned(t)
+	server := fakes.S3Versioned(t)
 	client, name := rootClient(server), aws.String("locked")
 	_, err := client.CreateBucket(t.Context(), &s3.CreateBucketInput{
 		Bucket: name, ObjectLockEnabledForBucket: aws.Bool(true),

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"roundtable/internal/lib/netfault"
+	"roundtable/internal/netfault"
 )
 
 // signIn keeps the reason why a token service could not be reached. Google's and Azure's libraries flatten it into

@@ -20,7 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"roundtable/test/firewall"
+	"roundtable/test/fakes"
 )
 
 func TestURLs(t *testing.T) {
@@ -356,7 +356,7 @@ func TestDeadConnection(t *testing.T) {
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	defer server.Close()
-	wall := firewall.New(t, server.Listener.Addr().String())
+	wall := fakes.NewFirewall(t, server.Listener.Addr().String())
 	authority := filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ import (
 	"go.uber.org/goleak"
 
 	"roundtable/backup"
-	"roundtable/backup/store/storetest"
-	"roundtable/test/servers"
+	"roundtable/backup/backuptest"
+	"roundtable/test/fakes"
 )
 
 func TestMain(m *testing.M) {
@@ -46,7 +46,7 @@ func open(t *testing.T, raw string, o Options) *Bucket {
 }
 
 func TestFolder(t *testing.T) {
-	storetest.Suite(t, func(t *testing.T) backup.Store {
+	backuptest.StoreSuite(t, func(t *testing.T) backup.Store {
 		dir := t.TempDir()
 		t.Cleanup(func() { // nothing unfinished is left
 			if left, _ := filepath.Glob(filepath.Join(dir, unfinishedDir, "*")); len(left) > 0 {
@@ -58,9 +58,9 @@ func TestFolder(t *testing.T) {
 }
 
 func TestGCS(t *testing.T) {
-	server := servers.GCS(t, "kept")
+	server := fakes.GCS(t, "kept")
 	var count atomic.Int32
-	storetest.Suite(t, func(t *testing.T) backup.Store {
+	backuptest.StoreSuite(t, func(t *testing.T) backup.Store {
 		return open(t, "gs://kept/at/"+strconv.Itoa(int(count.Add(1)))+"?endpoint="+url.QueryEscape(server.URL), noRetries)
 	})
 	if err := open(t, "gs://kept/check", Options{Env: []string{"STORAGE_EMULATOR_HOST=" + strings.TrimPrefix(server.URL, "http://")}}).Check(t.Context()); err != nil {
@@ -69,10 +69,10 @@ func TestGCS(t *testing.T) {
 }
 
 func TestS3(t *testing.T) {
-	server := servers.S3(t)
+	server := fakes.S3(t)
 	makeBucket(t, server, "kept", "")
 	var count atomic.Int32
-	storetest.Suite(t, func(t *testing.T) backup.Store {
+	backuptest.StoreSuite(t, func(t *testing.T) backup.Store {
 		// With patience: the server may close the connection on an unwanted body before it has sent the reason.
 		return open(t, s3URL(server, "kept/at/"+strconv.Itoa(int(count.Add(1)))), Options{Env: rootOf()})
 	})
@@ -81,25 +81,25 @@ func TestS3(t *testing.T) {
 	}
 }
 
-func s3URL(server *servers.Server, path string) string {
+func s3URL(server *fakes.StoreServer, path string) string {
 	return "s3://" + path + "?region=us-east-1&endpoint=" + url.QueryEscape(server.URL)
 }
 
-func rootOf() []string { return envOf(servers.RootKey, servers.RootSecret) }
+func rootOf() []string { return envOf(fakes.S3RootKey, fakes.S3RootSecret) }
 
 func envOf(key, secret string) []string {
 	return []string{"AWS_ACCESS_KEY_ID=" + key, "AWS_SECRET_ACCESS_KEY=" + secret}
 }
 
-func rootClient(server *servers.Server) *s3.Client {
+func rootClient(server *fakes.StoreServer) *s3.Client {
 	return s3.New(s3.Options{
 		BaseEndpoint: aws.String(server.URL), UsePathStyle: true, Region: "us-east-1",
-		Credentials: credentials.NewStaticCredentialsProvider(servers.RootKey, servers.RootSecret, ""),
+		Credentials: credentials.NewStaticCredentialsProvider(fakes.S3RootKey, fakes.S3RootSecret, ""),
 	})
 }
 
 // makeBucket creates a bucket as the server's root user, with a policy if it is not "".
-func makeBucket(t *testing.T, server *servers.Server, name, policy string) {
+func makeBucket(t *testing.T, server *fakes.StoreServer, name, policy string) {
 	t.Helper()
 	client := rootClient(server)
 	if _, err := client.CreateBucket(context.Background(), &s3.CreateBucketInput{Bucket: &name}); err != nil {
@@ -114,7 +114,7 @@ func makeBucket(t *testing.T, server *servers.Server, name, policy string) {
 }
 
 // enableVersions makes a bucket keep all versions of its objects.
-func enableVersions(t *testing.T, server *servers.Server, name string) {
+func enableVersions(t *testing.T, server *fakes.StoreServer, name string) {
 	t.Helper()
 	if _, err := rootClient(server).PutBucketVersioning(context.Background(), &s3.PutBucketVersioningInput{
 		Bucket: &name, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/lib/netfault"
-	"roundtable/textfile"
+	"roundtable/internal/netfault"
+	"roundtable/internal/textfile"
 )
 
 // errStalled aborts a transfer that makes no progress.

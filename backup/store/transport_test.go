@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/firewall"
+	"roundtable/test/fakes"
 )
 
 // eightTimes runs do concurrently.
@@ -56,7 +56,7 @@ func TestForgottenConnections(t *testing.T) {
 		<-together
 	}))
 	defer server.Close()
-	wall := firewall.New(t, server.Listener.Addr().String())
+	wall := fakes.NewFirewall(t, server.Listener.Addr().String())
 	b := open(t, "gs://kept?endpoint=http://"+wall.Addr,
 		Options{Stall: 2 * time.Second, Retry: func(Retry) { retries.Add(1) }})
 	get := func() error { _, err := b.Get(t.Context(), "a"); return err }

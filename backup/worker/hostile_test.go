@@ -26,8 +26,8 @@ import (
 	"lukechampine.com/blake3"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/proc"
-	"roundtable/test/seed"
+	"roundtable/internal/proc"
+	"roundtable/test/kit"
 )
 
 // The limits of a worker's resources, whatever a repository contains.
@@ -399,7 +399,7 @@ func contents(t *testing.T, dir string) map[string]string {
 // TestAnyRepository corrupts repositories in ways that depend on a seed. A worker that verifies and restores them must
 // report the damage, stay within its memory, and write only what the manifest lists, inside the target folder.
 func TestAnyRepository(t *testing.T) {
-	random := rand.New(rand.NewPCG(seed.Get(t), 0))
+	random := rand.New(rand.NewPCG(kit.Seed(t), 0))
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/deletion"
-	"roundtable/internal/lib/hint"
+	"roundtable/backup/store"
+	"roundtable/internal/hint"
 )
 
 // The kinds of job.
@@ -73,7 +73,7 @@ type Line struct {
 	Swept    *backup.Swept    `json:"swept,omitempty"`
 	Failed   *Failure         `json:"failed,omitempty"`
 
-	Deletion *deletion.Finding `json:"deletion,omitempty"`
+	Deletion *store.DeletionFinding `json:"deletion,omitempty"`
 }
 
 // Failure is a backup or store error, serialized for the pipe. errors.Is still matches package backup's sentinel

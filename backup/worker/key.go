@@ -9,12 +9,12 @@ import (
 
 	"filippo.io/age"
 
-	"roundtable/internal/lib/agekey"
-	"roundtable/textfile"
+	"roundtable/backup"
+	"roundtable/internal/textfile"
 )
 
 // NewKey generates an age identity file with one post-quantum identity, and returns it with its recipient.
-func NewKey(now time.Time) (text []byte, recipient string, err error) { return agekey.New(now) }
+func NewKey(now time.Time) (text []byte, recipient string, err error) { return backup.NewAgeKey(now) }
 
 // errKey does not quote the file, which may hold a mistyped key.
 var errKey = errors.New("it is not an age identity file")

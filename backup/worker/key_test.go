@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/lib/agekey"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestKeyAsUsersSaveIt(t *testing.T) {
@@ -15,7 +14,7 @@ func TestKeyAsUsersSaveIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for form, saved := range files.AsSaved(string(text)) {
+	for form, saved := range kit.AsSaved(string(text)) {
 		if keys, _, err := (Repository{Key: saved}).keys(); err != nil || len(keys) != 1 {
 			t.Errorf("%s: got %d keys and %v, want one key", form, len(keys), err)
 		}
@@ -27,7 +26,7 @@ func TestMixedKeysAreRefusedWithTheirCure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	classic, recipient, err := agekey.NewClassic(time.Now())
+	classic, recipient, err := backup.NewClassicAgeKey(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 const (

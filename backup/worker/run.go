@@ -20,9 +20,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/internal/feature/deletion"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/stuck"
+	"roundtable/internal/hint"
+	"roundtable/internal/stuck"
 )
 
 const (
@@ -99,7 +98,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	}
 	defer func() { _ = bucket.Close() }()
 	if j.Do == DoRules { // do not open the repository: a rule may have destroyed it
-		if f := bucket.Deletion(ctx, ""); f.Effect != deletion.Unknown || f.RulesRead {
+		if f := bucket.Deletion(ctx, ""); f.Effect != store.DeletionUnknown || f.RulesRead {
 			w.put(Line{Deletion: &f})
 		}
 		return nil

@@ -17,7 +17,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // runJob runs a job and returns its output lines.
@@ -225,7 +225,7 @@ func FuzzRun(f *testing.F) {
 
 func TestOnlyTheFirstBackupCreatesItsFolder(t *testing.T) {
 	disk := t.TempDir()
-	files.Mkdir(t, disk, "unmounted")
+	kit.Mkdir(t, disk, "unmounted")
 	for _, c := range []struct {
 		folder      string
 		first, want bool
@@ -240,7 +240,7 @@ func TestOnlyTheFirstBackupCreatesItsFolder(t *testing.T) {
 
 func TestFinishCommitsOnlyWhatItReadBack(t *testing.T) {
 	source, store := t.TempDir(), t.TempDir()
-	files.Write(t, filepath.Join(source, "blocks.log"), strings.Repeat("block", 1<<10))
+	kit.WriteFile(t, filepath.Join(source, "blocks.log"), strings.Repeat("block", 1<<10))
 	for id, damage := range map[string]bool{"sound": false, "damaged": true} {
 		job := Job{
 			Do: DoBackup, ID: id, Create: true, Repository: Repository{URL: "file://" + store},
@@ -250,7 +250,7 @@ func TestFinishCommitsOnlyWhatItReadBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		if packs, _ := filepath.Glob(filepath.Join(store, "packs", id, "*")); damage {
-			files.Write(t, packs[0], strings.Repeat("x", len(files.Read(t, packs[0]))))
+			kit.WriteFile(t, packs[0], strings.Repeat("x", len(kit.ReadFile(t, packs[0]))))
 		}
 		job.Do = DoFinish
 		_, err := runJob(t, t.Context(), job)

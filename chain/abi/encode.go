@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/hint"
-	"roundtable/textfile"
+	"roundtable/internal/hint"
+	"roundtable/internal/textfile"
 )
 
 type encoder struct {

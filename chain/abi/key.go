@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/antelope/base58"
-	"roundtable/internal/lib/hint"
+	"roundtable/chain/k1"
+	"roundtable/internal/hint"
 )
 
 // The schemes of keys and signatures, by their number in the binary form.
@@ -95,8 +95,8 @@ func (f *keyFormat) appendText(dst []byte, r *reader, maxSize int) []byte {
 		dst = append(append(append(dst, f.prefix...), suffix...), '_')
 	}
 	var buffer [80]byte
-	sum := base58.Checksum(content, suffix)
-	return base58.Append(dst, append(append(buffer[:0], content...), sum[:]...))
+	sum := k1.Base58Checksum(content, suffix)
+	return k1.AppendBase58(dst, append(append(buffer[:0], content...), sum[:]...))
 }
 
 func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
@@ -104,12 +104,12 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 	if scheme < 0 || len(digits) > 2*maxKeySize {
 		return nil, fmt.Errorf("must be %s", f.expected)
 	}
-	b, ok := base58.Decode(digits)
-	if !ok || len(b) < base58.ChecksumSize {
+	b, ok := k1.DecodeBase58(digits)
+	if !ok || len(b) < k1.Base58ChecksumSize {
 		return nil, fmt.Errorf("must be %s", f.expected)
 	}
-	content := b[:len(b)-base58.ChecksumSize]
-	if sum := base58.Checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
+	content := b[:len(b)-k1.Base58ChecksumSize]
+	if sum := k1.Base58Checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
 		return nil, hint.New("has an invalid checksum", "a character may be mistyped or missing")
 	}
 	r := reader{data: content}

@@ -4,17 +4,17 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"roundtable/internal/antelope/chainname"
+	"roundtable/chain"
 )
 
 var errName = errors.New("must be a name: up to 12 of a-z, 1-5 and dots, optionally a 13th up to j, no dot at the end")
 
 // AppendName appends a name as a string. From the most significant bit, 12 characters take 5 bits each, and the 13th
 // takes 4.
-func AppendName(dst []byte, v uint64) []byte { return chainname.Append(dst, v) }
+func AppendName(dst []byte, v uint64) []byte { return chain.AppendName(dst, v) }
 
 // ParseName returns the value of a name, and whether text is a valid name.
-func ParseName(text string) (uint64, bool) { return chainname.Parse(text) }
+func ParseName(text string) (uint64, bool) { return chain.ParseName(text) }
 
 func packName(dst []byte, text string) ([]byte, error) {
 	v, ok := ParseName(text)

@@ -12,8 +12,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control/controltest"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/slotloss"
 )
 
 const (
@@ -118,7 +118,7 @@ type nodeos struct {
 	blocks map[uint32]chain.Block
 	calls  []string
 
-	arrivals slotloss.Arrivals
+	arrivals health.Arrivals
 }
 
 func newNodeos() *nodeos {
@@ -151,7 +151,7 @@ func (n *nodeos) Block(_ context.Context, num uint32) (chain.Block, bool, error)
 
 func (n *nodeos) Signed(chain.Slot, chain.Slot) (int, bool) { return 0, false }
 func (n *nodeos) ReadVotes(context.Context) (Votes, error)  { return n.View().Votes, nil }
-func (n *nodeos) Arrivals() *slotloss.Arrivals              { return &n.arrivals }
+func (n *nodeos) Arrivals() *health.Arrivals                { return &n.arrivals }
 
 // machine is one member of a group. The test sets its clock and runs its controllers.
 type machine struct {

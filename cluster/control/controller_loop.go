@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
 )
 
 // Controller reconciles one concern.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/chain/authority"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/authority"
 )
 
 func TestPlanFinalizer(t *testing.T) {

@@ -9,9 +9,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
-	"roundtable/cluster/internal/timeline"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // A host that is restored from an image has an old safety.dat, so its node may contradict votes that it has
@@ -53,11 +52,11 @@ func (m *Manager) WatchTimeline(ctx context.Context, saved []byte, save func([]b
 
 type timelineController struct {
 	*Manager
-	record       timeline.Record
+	record       Timeline
 	save         func([]byte) error
 	recordedVote func(key string) chain.Slot
 
-	saved     timeline.Run // the last saved period of uptime; only this one may be reported
+	saved     TimelineRun // the last saved period of uptime; only this one may be reported
 	nextSave  chain.Slot
 	failing   bool       // the last save failed
 	safeAfter chain.Slot // record.WentBack is cleared once a block after this slot is final
@@ -75,7 +74,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	}
 	for id, p := range peers {
 		if id != c.id {
-			c.record.Hear(id, timeline.Run{First: p.Report.Timeline.First, Last: p.Report.Timeline.Last})
+			c.record.Hear(id, TimelineRun{First: p.Report.Timeline.First, Last: p.Report.Timeline.Last})
 		}
 	}
 	// The keys are unknown until the node starts. Until then, an old uptime period must not be reported as current.
@@ -88,7 +87,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	c.voteState.wentBack.Store(c.record.WentBack)
 	var err error
 	if due || changed {
-		c.nextSave = now + timeline.Step
+		c.nextSave = now + TimelineStep
 		c.store()
 	}
 	c.voteState.timeline.Store(c.timelineReport(s, now))
@@ -105,7 +104,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 func (c *timelineController) load(saved []byte) {
 	if err := json.Unmarshal(saved, &c.record); err != nil && saved != nil {
 		c.log.Warn("the record of this member's runs is damaged; starting a new one", logkey.Err, err)
-		c.record = timeline.Record{}
+		c.record = Timeline{}
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // historyLogger logs the new lines of the replicated history that concern this member. The history records every change

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/slotloss"
 )
 
 // rememberingGate has signed some slots, and forgotten those before one.
@@ -67,7 +67,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			node := newNodeos()
 			arrive := func(producer string, slot chain.Slot, ms time.Duration) {
-				node.arrivals.Add(producer, slotloss.Arrival{Slot: slot, Latency: ms * time.Millisecond}, slot)
+				node.arrivals.Add(producer, health.Arrival{Slot: slot, Latency: ms * time.Millisecond}, slot)
 			}
 			if !c.deaf {
 				arrive("alice", first-3, -100)

@@ -5,8 +5,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/serving"
 )
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After

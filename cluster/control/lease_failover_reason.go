@@ -8,7 +8,6 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/hardfork"
 )
 
 // The reason for a TakeOver grant starts with one of these prefixes.
@@ -47,7 +46,7 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 
 // endedAtFork reports whether the holder released its lease during the last step of a hard fork, which it then passed.
 func endedAtFork(s *fsm.State) bool {
-	fork, ok := hardfork.Passed(s.KnownOperations())
+	fork, ok := fsm.HardForkPassed(s.KnownOperations())
 	if !ok || !slices.Contains(fork.Roll.Done, s.Lease.Holder) {
 		return false
 	}

@@ -8,9 +8,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
-	"roundtable/cluster/internal/recheck"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // A node that lacks some of our blocks replaces them if it produces. Neither the time nor the kind of a request shows
@@ -159,7 +158,7 @@ func takeOverHint(in leaseInput) string {
 func (m *Manager) HandoffGivingUp(ctx context.Context, to string, block uint32, key string) (uint64, error) {
 	var in leaseInput
 	var grant *fsm.Grant
-	err := recheck.For(ctx, Fresh, func() error {
+	err := Recheck(ctx, Fresh, func() error {
 		s, _ := m.cluster.View()
 		in = m.leaseInput(s, 0)
 		in.giveUp = giveUp{block: block, member: to}

@@ -9,7 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // Only the leader grants the lease, and only by the reports that it receives itself. Raft keeps it in office as long as

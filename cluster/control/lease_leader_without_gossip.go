@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // A leader that receives no reports considers all other members unfit, so it can neither replace a holder nor plan an

@@ -12,7 +12,6 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/slotloss"
 )
 
 // A holder can look healthy, and even sign, while its blocks reach the chain late or never. So lost blocks trigger a
@@ -43,7 +42,7 @@ func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 // preceding producer is late; the remaining blocks show that ours get through. A window's last blocks are lost when the
 // next producer receives them late, and are excused if the holder sent them on time (punctual).
 func withoutForkLosses(w fsm.Window, punctual bool) fsm.Window {
-	first, last := slotloss.AtEdges(w.Slots)
+	first, last := health.LostAtEdges(w.Slots)
 	if !punctual {
 		last = 0
 	}
@@ -121,7 +120,7 @@ func planStepDown(s *fsm.State, successors []string, now chain.Slot, punctual []
 	for _, w := range lossyWindows(s) {
 		total += lostSlots(withoutForkLosses(w, slices.Contains(punctual, w.First)), tenure)
 	}
-	if total <= slotloss.Tolerated {
+	if total <= health.ToleratedLoss {
 		return ""
 	}
 	lost := recentLosses(s)

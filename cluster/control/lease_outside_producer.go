@@ -12,7 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 )
 
 // The account may also produce outside this cluster: on the node that the cluster replaces, or on one that was started
@@ -107,7 +107,7 @@ func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 // connect to each other first, and all of them may be behind.
 func hasNoOutsidePeers(s *fsm.State, n NodeView) bool {
 	outside := outsidePeers(s, n)
-	isConnected := func(peer string) bool { return netaddr.Contains(n.Connected, peer) }
+	isConnected := func(peer string) bool { return netutil.ContainsAddress(n.Connected, peer) }
 	return n.Connected != nil && len(outside) > 0 && !slices.ContainsFunc(outside, isConnected)
 }
 

@@ -10,10 +10,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/hardfork"
-	"roundtable/internal/feature/serving"
-	"roundtable/internal/feature/trial"
 )
 
 // Candidate is a member's rating as a possible holder. A relay is fit while it is serving.
@@ -76,7 +74,7 @@ func rankWith(
 	lost map[string]int,
 ) []Candidate {
 	best := BestHead(s, peers)
-	risky := trial.SharesHoldersRisk(s, peers)
+	risky := health.SharesHoldersRisk(s, peers)
 	var list []Candidate
 	for _, id := range s.MemberIDs() {
 		reason := unfit(s, id, peers[id], best, now, planned)
@@ -261,7 +259,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
 	case !planned && predatesRelease(s, id, r):
 		return "has not reported since it released the lease"
-	case !planned && hardfork.Benched(s, id, now):
+	case !planned && fsm.ExcludedByHardFork(s, id, now):
 		return "has missed the hard fork, and still runs the previous version"
 	case !planned:
 		return behindStateReason(s, id, r, slotAt(now))

@@ -9,9 +9,9 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/serving"
 	"roundtable/fsm"
-	"roundtable/internal/feature/serving"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/netutil"
 )
 
 // reportInterval is the time between a member's reports; important changes are reported immediately.
@@ -179,7 +179,7 @@ func outsidePeers(s *fsm.State, n NodeView) []string {
 }
 
 func peersExcept(n NodeView, addresses []string) []string {
-	return slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return netaddr.Contains(addresses, p) })
+	return slices.DeleteFunc(slices.Clone(n.Configured), func(p string) bool { return netutil.ContainsAddress(addresses, p) })
 }
 
 // reportedBlocks holds the newest blocks that this member reported as signed. Safe for concurrent use.

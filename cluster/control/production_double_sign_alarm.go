@@ -9,7 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // suspectSlots is how long one of our blocks may be outside all known lease ranges before it raises an alarm: a lagging

@@ -1,6 +1,6 @@
 package health
 
-import "roundtable/internal/feature/sharedconf"
+import "roundtable/cluster/sharedconf"
 
 // Connectivity describes a member's connectivity, and what it could provide if another host fails.
 type Connectivity struct {

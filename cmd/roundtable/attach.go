@@ -12,13 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
 	"roundtable/config"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/userpath"
-	"roundtable/security"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
+	"roundtable/internal/security"
+	"roundtable/node/attach"
 )
 
 func attachCommand() *cobra.Command {
@@ -80,7 +80,7 @@ it, run "roundtable detach".`,
 func runAttach(
 	ctx context.Context, con *console, l setup.Options, o attach.Options, given func(flag string) bool, dry, sharedUser bool,
 ) error {
-	home, err := userpath.Abs(l.Home)
+	home, err := fsutil.Abs(l.Home)
 	if err != nil {
 		return err
 	}
@@ -264,7 +264,7 @@ func newSteps(con *console, home string) (steps *attach.Steps, done func(), err 
 		defer mu.Unlock()
 		con.err.Line("%s", exit.Scrub(fmt.Sprintf(format, args...))) // it may quote the operator's commands
 	}
-	r := &runner{logf: logf}
+	r := &programRunner{logf: logf}
 	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{cl: cl, home: home}, Now: con.now, Say: logf}
 	return steps, func() { r.close(logf) }, nil
 }

@@ -13,9 +13,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/attach"
 	"roundtable/chain"
 	"roundtable/config"
+	"roundtable/node/attach"
 )
 
 // localMember implements attach.Cluster using the manager of a local home. It never falls back to other members.

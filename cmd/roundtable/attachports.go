@@ -7,8 +7,8 @@ import (
 	"net"
 	"syscall"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
 )
 
 // checkManagerPorts refuses a port on which the new manager could not listen.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/setup"
 )
 
 func TestAttachRefusesAPortInUse(t *testing.T) {

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/node/attach"
 )
 
 var errLoneCommand = exit.Usagef("a rollback needs both", "start and stop commands must be given together")

@@ -13,13 +13,13 @@ import (
 	"sync"
 	"syscall"
 
-	"roundtable/attach"
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
+	"roundtable/node/attach"
 )
 
-// runner runs external commands for attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped
+// programRunner runs external commands for attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped
 // SSH connection reaches the command or a node that it starts. Output goes to files, which that node may keep open.
-type runner struct {
+type programRunner struct {
 	logf func(format string, args ...any) // shows the commands' warnings, if set
 
 	mu     sync.Mutex
@@ -29,13 +29,13 @@ type runner struct {
 
 // localSystem returns this machine for a command that starts no node.
 func localSystem(con *console) *attach.System {
-	r := &runner{logf: con.err.Line}
+	r := &programRunner{logf: con.err.Line}
 	return attach.ThisSystem(r.run)
 }
 
 // run runs a program, waits for it, and returns its standard output. When ctx is done, it kills the program's whole
 // process group.
-func (r *runner) run(ctx context.Context, program string, args ...string) (string, error) {
+func (r *programRunner) run(ctx context.Context, program string, args ...string) (string, error) {
 	line := program + " " + strings.Join(args, " ")
 	stdout, err := r.createOutput(line)
 	if err != nil {
@@ -70,7 +70,7 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 
 // warn shows what a successful program wrote to standard error. An engine repeats its warning at every call, so each
 // text is shown once.
-func (r *runner) warn(program, text string) {
+func (r *programRunner) warn(program, text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if text == "" || r.logf == nil || slices.Contains(r.warned, text) {
@@ -80,7 +80,7 @@ func (r *runner) warn(program, text string) {
 	r.logf("%s says: %s", filepath.Base(program), text)
 }
 
-func (r *runner) createOutput(line string) (*os.File, error) {
+func (r *programRunner) createOutput(line string) (*os.File, error) {
 	file, err := os.CreateTemp("", "roundtable-*.log")
 	if err != nil {
 		return nil, err
@@ -89,14 +89,14 @@ func (r *runner) createOutput(line string) (*os.File, error) {
 	return file, nil
 }
 
-func (r *runner) removeOutputs(files ...*os.File) {
+func (r *programRunner) removeOutputs(files ...*os.File) {
 	for _, file := range files {
 		r.track(file.Name(), "")
 		_ = os.Remove(file.Name())
 	}
 }
 
-func (r *runner) track(file, line string) {
+func (r *programRunner) track(file, line string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open == nil {
@@ -109,7 +109,7 @@ func (r *runner) track(file, line string) {
 }
 
 // close deletes the empty output files and reports the others, since a node may be logging to them.
-func (r *runner) close(logf func(format string, args ...any)) {
+func (r *programRunner) close(logf func(format string, args ...any)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for file, line := range r.open {

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/node/attach"
 )
 
 // TestRunnerKillsBackgroundJobs: a stop script's background job must be killed before the manager starts its nodeos.
@@ -23,7 +23,7 @@ func TestRunnerKillsBackgroundJobs(t *testing.T) {
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	r := new(runner)
+	r := new(programRunner)
 	defer r.close(t.Logf)
 	if out, err := r.run(ctx, "/bin/sh", "-c", `(sleep 30; echo survived) >"$0" & echo done`, pipe); err != nil || out != "done\n" {
 		t.Fatalf("%q, %v", out, err)
@@ -39,7 +39,7 @@ func TestRunnerKillsBackgroundJobs(t *testing.T) {
 
 func TestAWarningIsShownOnceAndIsNoPartOfTheAnswer(t *testing.T) {
 	var shown []string
-	r := &runner{logf: func(format string, args ...any) { shown = append(shown, fmt.Sprintf(format, args...)) }}
+	r := &programRunner{logf: func(format string, args ...any) { shown = append(shown, fmt.Sprintf(format, args...)) }}
 	defer r.close(t.Logf)
 	for range 2 {
 		if out, err := r.run(t.Context(), "/bin/sh", "-c", "echo WARNING >&2; echo []"); err != nil || out != "[]\n" {

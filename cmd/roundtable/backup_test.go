@@ -15,7 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/backup"
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
 )
 

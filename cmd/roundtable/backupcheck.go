@@ -13,14 +13,13 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/config"
-	"roundtable/internal/feature/deletion"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/redact"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // repositoryCheck is the result of backup check for one repository.
@@ -36,7 +35,7 @@ type repositoryCheck struct {
 	Problem string   `json:"problem,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
 	// what the bucket's lifecycle rules do
-	Deletion deletion.Finding `json:"deletion,omitzero"`
+	Deletion store.DeletionFinding `json:"deletion,omitzero"`
 }
 
 func backupCheckCommand() *cobra.Command {
@@ -239,11 +238,11 @@ func printChecks(w *term.Printer, views []repositoryCheck) {
 	}
 }
 
-func printDeletion(w *term.Printer, f deletion.Finding) {
+func printDeletion(w *term.Printer, f store.DeletionFinding) {
 	switch f.Effect {
-	case deletion.Keeps:
+	case store.DeletionKeeps:
 		w.Para(term.Yellow, "  warning    ", f.Detail)
-	case deletion.Expires, deletion.Unknown:
+	case store.DeletionExpires, store.DeletionUnknown:
 		w.Para("", "  deletion   ", f.Detail)
 	}
 	if f.Hint != "" {

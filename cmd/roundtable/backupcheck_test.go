@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/antelope/nodedirs"
+	"roundtable/chain/nodefiles"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // bucketWithRule serves an empty S3 bucket without versioning that has one lifecycle rule, and returns its URL.
@@ -99,13 +99,13 @@ func (p *patient) backupCheck() (code int, output string) {
 func TestChecksFailForAFolderThatTheServiceCannotWrite(t *testing.T) {
 	// mountReadOnly lets the running manager have a folder read-only.
 	mountReadOnly := func(p *patient, dir string) {
-		own, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
+		own, err := nodefiles.ReadMounts(nodefiles.OwnMountInfo)
 		must(p.t, err)
-		m, _ := own.Of(nodedirs.Resolve(dir))
-		line := fmt.Sprintf("2 1 %s / %s ro,relatime - ext4 disk rw\n", m.Device, nodedirs.Resolve(dir))
-		added, err := nodedirs.ReadMounts(p.write("mountinfo", line))
+		m, _ := own.Of(nodefiles.Resolve(dir))
+		line := fmt.Sprintf("2 1 %s / %s ro,relatime - ext4 disk rw\n", m.Device, nodefiles.Resolve(dir))
+		added, err := nodefiles.ReadMounts(p.write("mountinfo", line))
 		must(p.t, err)
-		p.host.ServerMounts = func(context.Context, string) (nodedirs.Mounts, error) {
+		p.host.ServerMounts = func(context.Context, string) (nodefiles.Mounts, error) {
 			return slices.Concat(own, added), nil
 		}
 	}

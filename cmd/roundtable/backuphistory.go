@@ -10,9 +10,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/chain/nodefiles"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodehistory"
 )
 
 // keepsHistory reports whether restoring b leaves a node's block and history logs intact. h may be nil.
@@ -21,7 +21,7 @@ func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 		return true
 	}
 	if b.Kind == fsm.CopiesData {
-		return b.First == 1 && slices.Equal(h.Keeps, nodehistory.BlockLog.Names())
+		return b.First == 1 && slices.Equal(h.Keeps, nodefiles.BlockLog.Names())
 	}
 	return h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
 }

@@ -7,9 +7,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/chain/nodefiles"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/nodeformat"
 )
 
 // latestBackup can be given instead of a backup ID.
@@ -73,7 +73,7 @@ func preferReachable(con *console, list []wire.Backup, m wire.Member) []wire.Bac
 
 // newestReadable returns the first backup that the member's nodeos is known to support, or warns and returns list[0].
 func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup {
-	i := slices.IndexFunc(list, func(b wire.Backup) bool { return nodeformat.Reads(m.NodeVersion, b.Kind, b.NodeVersion) })
+	i := slices.IndexFunc(list, func(b wire.Backup) bool { return nodefiles.ReadsFormat(m.NodeVersion, b.Kind, b.NodeVersion) })
 	switch {
 	case i < 0:
 		con.err.Line("warning: the nodeos of %s (%s) is not known to support any of the backups",

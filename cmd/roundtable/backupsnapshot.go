@@ -11,10 +11,10 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/feature/source"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/node/source"
 )
 
 // restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.
@@ -52,7 +52,7 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		return exit.Usagef("add --member ID: the node that gets the snapshot", "specify the member to restore")
 	}
 	if onHost && req.Snapshot != "" && !source.IsURL(req.Snapshot) {
-		if req.Snapshot, err = userpath.Abs(req.Snapshot); err != nil {
+		if req.Snapshot, err = fsutil.Abs(req.Snapshot); err != nil {
 			return err
 		}
 	}

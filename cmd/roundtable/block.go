@@ -11,8 +11,8 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/view"
 )
 
 func blockCommand() *cobra.Command {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/chain/snapshotfile"
+	"roundtable/cmd/roundtable/doctor"
 )
 
 // snapshotOfChain returns a chain snapshot that has only a version and a chain id.

@@ -17,16 +17,16 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/config"
-	"roundtable/durable"
-	"roundtable/internal/lib/ask"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/durable"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
+	"roundtable/internal/security"
+	"roundtable/internal/textfile"
 	"roundtable/manager"
-	"roundtable/security"
-	"roundtable/textfile"
 )
 
 // certificateView is the machine-readable output of `roundtable certificate show`.
@@ -258,7 +258,7 @@ func noCAKeyError(f security.Files) error {
 // requestCertificate asks each server in turn to sign a certificate request.
 func requestCertificate(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
 	var all []error
-	for ctx, server := range ask.InTurn(ctx, servers, ask.Limits{Each: renewTimeout}) {
+	for ctx, server := range netutil.AskInTurn(ctx, servers, netutil.AskLimits{Each: renewTimeout}) {
 		var c wire.Certificate
 		err := api.AskMember(ctx, client, server, "/cluster/certificate", wire.CertificateRequest{CSR: string(request)}, &c)
 		if err == nil {

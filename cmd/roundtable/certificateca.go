@@ -5,10 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/feature/tlskey"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/security"
 	"roundtable/manager"
-	"roundtable/security"
 )
 
 func certificateCACommand() *cobra.Command {
@@ -75,7 +74,7 @@ If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.
 					return err
 				}
 				con.out.Line("%s removed from %s", view.Plural(len(gone), "CA"), f.CA)
-				if _, err := os.Stat(tlskey.Next(f.CAKey)); err == nil && len(gone) > 0 {
+				if _, err := os.Stat(security.NextKeyFile(f.CAKey)); err == nil && len(gone) > 0 {
 					con.out.Line("the new CA was never used, and is no longer trusted here; to replace the CA, begin again")
 				} else if len(gone) > 0 {
 					con.out.Line("a member that still has a certificate from the old CA will be cut off when it next connects")

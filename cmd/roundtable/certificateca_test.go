@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/security"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/internal/security"
 )
 
 // caRotation is a founder m1, which signs certificates at url, and a member m2.

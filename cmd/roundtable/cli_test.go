@@ -14,9 +14,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 )
 
 func TestTables(t *testing.T) {

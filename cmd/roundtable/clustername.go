@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/ask"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/instance"
+	"roundtable/internal/netutil"
 )
 
 // clusterNameTimeout limits how long a command waits for the cluster's name before making its change.
@@ -32,7 +32,7 @@ func askClusterName(ctx context.Context, cl *client.Client) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	race := ask.Race[*client.Client, string]{
+	race := netutil.AskAtOnce[*client.Client, string]{
 		Members: cl.Split(),
 		Ask: func(ctx context.Context, server *client.Client) string {
 			o, _ := server.Overview(ctx) // the change itself will report server errors

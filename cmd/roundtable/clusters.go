@@ -12,12 +12,12 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
 )
 
 // clusterRow is one line of roundtable clusters.
@@ -34,7 +34,7 @@ type clusterRow struct {
 }
 
 func clustersCommand() *cobra.Command {
-	return local(&cobra.Command{
+	return withoutManager(&cobra.Command{
 		Use: "clusters", Short: "Show a line for each of your clusters, local or saved as a context", Args: cobra.NoArgs,
 		Long: `Asks every instance on this host and every saved context, and shows each cluster's state, holder and
 worst alert. The first column is the flag that selects the cluster in other commands. A cluster that

@@ -10,9 +10,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 )
 
 // completionTimeout is how long completion waits for the cluster. Tests raise it.

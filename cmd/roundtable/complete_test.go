@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // TestCompletion: calls the hidden command that cobra's shell scripts use.

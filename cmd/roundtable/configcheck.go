@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/config"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
 	"roundtable/manager"
 )
 
@@ -36,7 +36,7 @@ type configProblem struct {
 }
 
 func configCheckCommand() *cobra.Command {
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
 		Long: `Reads the home's config.toml, or FILE, as a manager does at startup, and lists every problem.
 Like reload, it also refuses settings that cannot take effect, of which a start only warns. It

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/instance"
-	"roundtable/manager/localnode"
-	"roundtable/manager/nodeupdate"
+	"roundtable/chain/snapshotfile"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/internal/instance"
+	"roundtable/node/local"
+	"roundtable/node/update"
 )
 
 const witnessConfig = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
@@ -195,8 +195,8 @@ func TestConfigCheckRefusesAFolderWithoutTheNodesData(t *testing.T) {
 	p := newPatient(t)
 	c, err := loadConfig(p.home)
 	must(t, err)
-	u, err := nodeupdate.Open(c, nodeupdate.Options{
-		Node: new(localnode.Node), Settings: localnode.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
+	u, err := update.Open(c, update.Options{
+		Node: new(local.Node), Settings: local.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
 	})
 	must(t, err)
 	p.write("configs/kept.json", `{"adopted": "`+u.View().Config+
@@ -229,8 +229,8 @@ func TestConfigCheckRefusesWhatTheManagerRejectsInTheTemplate(t *testing.T) {
 	p.write("nodeos.ini", "max-clients = 1\n"+line)
 	c, err := loadConfig(p.home)
 	must(t, err)
-	u, err := nodeupdate.Open(c, nodeupdate.Options{
-		Node: new(localnode.Node), Settings: localnode.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
+	u, err := update.Open(c, update.Options{
+		Node: new(local.Node), Settings: local.SettingsOf(c), Now: time.Now, Log: slog.New(slog.DiscardHandler),
 	})
 	must(t, err)
 	p.write("configs/kept.json", fmt.Sprintf(`{"adopted": %q, "worked": %[1]q}`, u.View().Config))

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/config"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/instance"
+	"roundtable/internal/textfile"
 )
 
 // console holds a command's input and output, as configured by --output, --color and --yes.
@@ -63,8 +63,8 @@ var (
 
 type localFunc func(cmd *cobra.Command, args []string, con *console) error
 
-// local sets up a command that needs no manager: it adds the output flags and runs f with a console.
-func local(cmd *cobra.Command, f localFunc) *cobra.Command {
+// withoutManager sets up a command that needs no manager: it adds the output flags and runs f with a console.
+func withoutManager(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().StringP("output", "o", "table", "output format: table, json or yaml")
 	cmd.Flags().String("color", "auto", "when to use color: auto (on a terminal, unless NO_COLOR is set), always or never")
 	annotate(cmd, commonFlag, "output", "color")
@@ -117,7 +117,7 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 // atHomeAsRoot is like atHome, but keeps root privileges until the command calls becomeOwner.
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	addHomeFlag(cmd)
-	return local(cmd, func(cmd *cobra.Command, args []string, con *console) error {
+	return withoutManager(cmd, func(cmd *cobra.Command, args []string, con *console) error {
 		con.environment = con.loadServiceEnvironment(homeOf(cmd))
 		return f(cmd, args, con)
 	})
@@ -210,7 +210,7 @@ func (con *console) confirmWord(action string, question func() (text, word strin
 		accepted = []string{word}
 	}
 	con.err.Ask(text + prompt)
-	answer, err := textlimit.ReadLine(con.stdin)
+	answer, err := textfile.ReadLine(con.stdin)
 	if slices.Contains(accepted, strings.ToLower(strings.TrimSpace(answer))) {
 		return nil
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/fsutil"
 )
 
 // contextView is a context without its token.
@@ -55,7 +55,7 @@ server is given.`,
 }
 
 func contextListCommand() *cobra.Command {
-	return local(&cobra.Command{
+	return withoutManager(&cobra.Command{
 		Use: "list", Short: "List contexts", Args: cobra.NoArgs, Example: "roundtable context list",
 	}, func(_ *cobra.Command, _ []string, con *console) error {
 		all, err := target.LoadContexts(con.getenv)
@@ -84,7 +84,7 @@ func contextListCommand() *cobra.Command {
 }
 
 func contextShowCommand() *cobra.Command {
-	return local(&cobra.Command{
+	return withoutManager(&cobra.Command{
 		Use: "show [NAME]", Short: "Show the named or current context, without its token", Args: cobra.MaximumNArgs(1),
 		Example:           "roundtable context show prod",
 		ValidArgsFunction: firstArg(completeContexts),
@@ -119,7 +119,7 @@ func contextShowCommand() *cobra.Command {
 }
 
 func contextUseCommand() *cobra.Command {
-	return local(&cobra.Command{
+	return withoutManager(&cobra.Command{
 		Use: "use NAME", Short: "Switch to a context", Args: cobra.ExactArgs(1), Example: "roundtable context use prod",
 		ValidArgsFunction: firstArg(completeContexts),
 	}, func(_ *cobra.Command, args []string, con *console) error {
@@ -132,7 +132,7 @@ func contextUseCommand() *cobra.Command {
 }
 
 func contextRemoveCommand() *cobra.Command {
-	return local(&cobra.Command{
+	return withoutManager(&cobra.Command{
 		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Remove a context", Args: cobra.ExactArgs(1),
 		Example:           "roundtable context remove old",
 		ValidArgsFunction: firstArg(completeContexts),
@@ -170,7 +170,7 @@ func changeContexts(con *console, name, outcome string, edit func(*target.Contex
 
 func contextAddCommand() *cobra.Command {
 	use := false
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "add NAME", Short: "Save a cluster connection", Args: cobra.ExactArgs(1),
 		Long: `Saves the address of a cluster and the credentials for it. The first context becomes the current
 one.
@@ -247,7 +247,7 @@ func newContext(name string, p target.Profile, stdin io.Reader) (_ target.Profil
 		if *path == "" {
 			continue
 		}
-		if *path, err = userpath.Abs(*path); err != nil {
+		if *path, err = fsutil.Abs(*path); err != nil {
 			return p, err
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/test/files"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/test/kit"
 )
 
 // TestContexts: adds, shows, uses and removes contexts. The token is never printed.
@@ -54,7 +54,7 @@ func TestContexts(t *testing.T) {
 }
 
 func TestATokenInPlaceOfItsFileIsHiddenInEveryFormat(t *testing.T) {
-	files.Write(t, configHome(t), "[contexts.prod]\nservers = ['https://m1:9080']\ntoken_file = '"+secretToken+"'\n")
+	kit.WriteFile(t, configHome(t), "[contexts.prod]\nservers = ['https://m1:9080']\ntoken_file = '"+secretToken+"'\n")
 	for _, format := range []string{"table", "json", "yaml"} {
 		code, out, errs := command("context", "show", "prod", "--output", format)
 		if code != exit.OK || strings.Contains(out, "S3cret") {

@@ -20,16 +20,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
+	"roundtable/api/web"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/feature/omitted"
-	"roundtable/internal/lib/accept"
-	"roundtable/internal/lib/ask"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/web"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
 )
 
 // dashboardAddress is tried first, so that an SSH tunnel keeps working across restarts. No manager listens there by
@@ -41,7 +38,7 @@ const readTimeout = 4 * time.Second
 
 func dashboardCommand() *cobra.Command {
 	listen := ""
-	cmd := local(withConnection(&cobra.Command{
+	cmd := withoutManager(withConnection(&cobra.Command{
 		Use: "dashboard", Short: "Show the cluster in a local browser", Args: cobra.NoArgs,
 		Long: `Serves a web page that shows the cluster, and prints the page's URL. The page only opens with that
 full URL. It uses this command's credentials, and switches to another member if one stops
@@ -103,7 +100,7 @@ func serveDashboard(ctx context.Context, m machine, servers ...string) (address 
 func listenDashboard(ctx context.Context, address string) (net.Listener, error) {
 	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
-	if err != nil || !netaddr.IsLoopback(host) {
+	if err != nil || !netutil.IsLoopback(host) {
 		return nil, exit.Usagef("for example, 127.0.0.1:9085; for remote access, each manager serves the page with a login",
 			"--listen %q is not a loopback address", address)
 	}
@@ -160,7 +157,7 @@ func (d *dashboard) handler() http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if !netaddr.IsLoopback(strings.Trim(host, "[]")) { // guards against DNS rebinding
+		if !netutil.IsLoopback(strings.Trim(host, "[]")) { // guards against DNS rebinding
 			writeError(w, http.StatusForbidden, wire.Error{
 				Code: wire.CodeCrossOrigin, Message: "this page is served only as localhost or 127.0.0.1",
 				Hint: "open the address that roundtable dashboard printed",
@@ -184,7 +181,7 @@ func (d *dashboard) serve(ctx context.Context, l net.Listener) error {
 	stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
 	defer d.cl.Close()
 	defer stop()
-	if err := srv.Serve(accept.Retrying(l, nil)); !errors.Is(err, http.ErrServerClosed) {
+	if err := srv.Serve(netutil.RetryingListener(l, nil)); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
@@ -219,7 +216,7 @@ func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	omitted.Write(w.Header(), resp.Omitted)
+	wire.WriteOmitted(w.Header(), resp.Omitted)
 	w.WriteHeader(resp.Status)
 	_, _ = w.Write(resp.Body)
 }
@@ -251,7 +248,7 @@ func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *c
 	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
 	defer cancel()
 	others := slices.DeleteFunc(d.cl.Split(), func(c *client.Client) bool { return c.Servers()[0].URL == except.URL })
-	race := ask.Race[*client.Client, *client.Response]{
+	race := netutil.AskAtOnce[*client.Client, *client.Response]{
 		Members: others,
 		Ask: func(ctx context.Context, c *client.Client) *client.Response {
 			resp, _ := c.Do(ctx, http.MethodGet, "/cluster", nil) // nil on failure

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // startDashboard serves the page for servers, and returns its URL and key.

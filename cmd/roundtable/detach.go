@@ -15,17 +15,16 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/internal/feature/finalizerkey"
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/tlskey"
-	"roundtable/internal/lib/ask"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/userpath"
-	"roundtable/security"
+	"roundtable/cluster/hostloss"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/netutil"
+	"roundtable/internal/security"
+	"roundtable/node/attach"
+	"roundtable/node/finalizer"
 )
 
 type detachOptions struct {
@@ -67,7 +66,7 @@ deleted. The command is safe to rerun if interrupted.`,
 }
 
 func runDetach(ctx context.Context, con *console, o detachOptions) error {
-	home, err := userpath.Abs(o.home)
+	home, err := fsutil.Abs(o.home)
 	if err != nil {
 		return err
 	}
@@ -176,9 +175,9 @@ func describeCAKeyLoss(o wire.Overview) []string {
 // producer key.
 func keyFilesIn(home string) (found []string) {
 	patterns := []string{
-		"keys", "keys.retained-*", finalizerkey.File, "*.key", "replaced/keys.*", "replaced/" + finalizerkey.File + ".*",
+		"keys", "keys.retained-*", finalizer.File, "*.key", "replaced/keys.*", "replaced/" + finalizer.File + ".*",
 	}
-	tlsKeys := []string{"*.key", "key.pem", tlskey.Next("ca.key"), tlskey.LastCA("ca.key"), tlskey.Next("key.pem")}
+	tlsKeys := []string{"*.key", "key.pem", security.NextKeyFile("ca.key"), security.LastCAKeyFile("ca.key"), security.NextKeyFile("key.pem")}
 	for _, folder := range []string{"tls/", "replaced/tls.*/"} {
 		for _, name := range tlsKeys {
 			patterns = append(patterns, folder+name)
@@ -211,7 +210,7 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 // member neither confirms nor denies: a yield is committed, so one member's word proves it.
 func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
 	direct := &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true} // as between members: no proxy
-	race := ask.Race[string, *client.Response]{
+	race := netutil.AskAtOnce[string, *client.Response]{
 		Members: urls,
 		Ask: func(ctx context.Context, url string) *client.Response {
 			cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Transport: direct, Direct: true})

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/hostloss"
+	"roundtable/cluster/hostloss"
 )
 
 func TestDetachNamesOnlyTheKeysThatAreKept(t *testing.T) {

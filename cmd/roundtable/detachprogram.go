@@ -1,8 +1,8 @@
 package main
 
 import (
-	"roundtable/attach"
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/fsutil"
+	"roundtable/node/attach"
 )
 
 // chooseOldProgram sets the nodeos binary that detach checks: the one from --nodeos, or else the recorded one. Earlier
@@ -12,7 +12,7 @@ func chooseOldProgram(steps *attach.Steps, r *attach.Record, given string) (err 
 	switch {
 	case given != "":
 		r.Image = ""
-		r.Program, err = userpath.Abs(given)
+		r.Program, err = fsutil.Abs(given)
 		return err
 	case r.Program != "", r.Step != attach.Attached && r.Step != attach.Kept:
 		return nil

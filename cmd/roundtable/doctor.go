@@ -8,16 +8,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/neighbor"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/backup/store"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/config"
-	"roundtable/internal/feature/deletion"
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/fsutil"
 	"roundtable/node"
-	"roundtable/node/running"
+	"roundtable/node/attach/running"
 )
 
 const (
@@ -87,13 +87,13 @@ not be made. The "deletion" check affects it only if a bucket's rule destroys da
 // variables.
 func doctorOptions(ctx context.Context, con *console, home string) (o doctor.Options, err error) {
 	o = doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
-	if o.Home, err = userpath.Abs(home); err != nil {
+	if o.Home, err = fsutil.Abs(home); err != nil {
 		return o, err
 	}
 	o.Environment = con.environment.WithRunning(ctx, o.Host, o.Home)
 	nodes, hidden, findErr := o.Host.Nodes()
 	o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, findErr }
-	o.Neighbors, err = neighbor.Find(con.root, o.Home)
+	o.Neighbors, err = setup.FindNeighbors(con.root, o.Home)
 	return o, err
 }
 
@@ -115,7 +115,7 @@ func showReport(con *console, r doctor.Report, strict, quiet bool) error {
 }
 
 // diagnoseRepository runs "backup check" on a repository.
-func diagnoseRepository(ctx context.Context, name string, r config.Repository) (doctor.Check, deletion.Finding) {
+func diagnoseRepository(ctx context.Context, name string, r config.Repository) (doctor.Check, store.DeletionFinding) {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()
 	v := checkRepository(ctx, configuredRepository(name, r))

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/feature/alert"
+	"roundtable/cmd/roundtable/doctor"
 	"roundtable/node"
 )
 

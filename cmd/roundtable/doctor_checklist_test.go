@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/term"
 )
 
 func (p *patient) expectMissing(want ...string) {

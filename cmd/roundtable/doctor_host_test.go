@@ -18,18 +18,18 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/api/wire"
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/neighbor"
+	"roundtable/chain/k1"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/setup"
 	"roundtable/node"
-	"roundtable/node/k1"
-	"roundtable/node/running"
-	"roundtable/test/loopback"
+	"roundtable/node/attach"
+	"roundtable/node/attach/running"
+	"roundtable/test/kit"
 )
 
 // patient is a home made by init on a good host. The machine's clock, disk and network are replaced by fixed answers.
 type patient struct {
-	neighbors []neighbor.Neighbor
+	neighbors []setup.Neighbor
 
 	t             *testing.T
 	home          string
@@ -52,13 +52,13 @@ func newPatient(t *testing.T) *patient {
 	must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	p := &patient{
-		t: t, home: filepath.Join(dir, "home"), key: newKey(t), gossip: loopback.Address(t), http: loopback.Address(t),
+		t: t, home: filepath.Join(dir, "home"), key: newKey(t), gossip: kit.LoopbackAddress(t), http: kit.LoopbackAddress(t),
 		chain: newFakeAPI(t), chainID: strings.Repeat("ab", 32), head: testNow.Format("2006-01-02T15:04:05.000"),
 	}
 	own, _, _ := net.SplitHostPort(p.gossip)
 	mustRun(t, "init", "--home", p.home, "--id", "m1", "--cluster", "demo", "--producers", "bp", "--advertise", own,
 		"--nodeos", filepath.Join(p.home, "nodeos"), "--gossip", p.gossip, "--http", p.http,
-		"--api", loopback.Address(t), "--raft", loopback.Address(t), "--p2p", loopback.Address(t))
+		"--api", kit.LoopbackAddress(t), "--raft", kit.LoopbackAddress(t), "--p2p", kit.LoopbackAddress(t))
 	must(t, os.Chmod(p.write("nodeos", "#!/bin/sh\necho v1.2.2\n"), 0o700))
 	p.write("keys", p.key.Export()+"\n")
 	p.write("nodeos.ini", "")
@@ -111,7 +111,7 @@ func (p *patient) edit(from, to string) {
 
 // join names another member, at an address of this test that nothing listens on.
 func (p *patient) join() {
-	p.edit("\n[manager]\n", "\n[manager]\njoin = [\""+loopback.Address(p.t)+"\"]\n")
+	p.edit("\n[manager]\n", "\n[manager]\njoin = [\""+kit.LoopbackAddress(p.t)+"\"]\n")
 }
 
 // free sets the free space of a disk of 1000 GiB.
@@ -141,7 +141,7 @@ func (p *patient) service(properties string) {
 func (p *patient) twin() {
 	c, err := loadConfig(p.home)
 	must(p.t, err)
-	p.neighbors = []neighbor.Neighbor{{Name: "testnet", UID: os.Geteuid(), Config: c}}
+	p.neighbors = []setup.Neighbor{{Name: "testnet", UID: os.Geteuid(), Config: c}}
 }
 
 func (p *patient) schedule(account string, key *k1.PrivateKey) {

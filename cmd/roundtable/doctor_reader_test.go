@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/cmd/roundtable/doctor"
 )
 
 func newReaderPatient(t *testing.T) *patient {

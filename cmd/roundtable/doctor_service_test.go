@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/cmd/roundtable/doctor"
 )
 
 func TestDoctorFindsEachFileThatTheUnitHides(t *testing.T) {

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/attach"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/node"
-	"roundtable/node/running"
+	"roundtable/node/attach"
+	"roundtable/node/attach/running"
 	"roundtable/test/binaries"
 )
 

@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/drill"
-	"roundtable/internal/antelope/trialdir"
-	"roundtable/internal/feature/excuse"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/drill/stall"
+	"roundtable/internal/fsutil"
+	"roundtable/node"
 )
 
 // errDrill is returned by a drill that ran and found a problem.
@@ -84,7 +84,7 @@ do not fail the drill.
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				dir, err := os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-")
+				dir, err := os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-")
 				if err != nil {
 					return err
 				}
@@ -156,7 +156,7 @@ func drillVerdict(reports []drill.Report, err error) string {
 		return "FAILED: " + strings.Join(failed, ", ")
 	case len(notJudged) > 0:
 		return fmt.Sprintf("NOT JUDGED: %s: no slot was signed twice, but %v",
-			strings.Join(notJudged, ", "), excuse.ErrNotJudged)
+			strings.Join(notJudged, ", "), stall.ErrNotJudged)
 	case err != nil:
 		return "INCOMPLETE: the runs above passed, but the drill ended with an error"
 	case excuses > 0:
@@ -172,16 +172,16 @@ func drillError(reports []drill.Report, err error) error {
 	case slices.ContainsFunc(reports, drillFailed):
 		return errors.Join(err, errDrill)
 	case err == nil && slices.ContainsFunc(reports, func(r drill.Report) bool { return !r.Passed() }):
-		return markNotJudged(excuse.ErrNotJudged)
+		return markNotJudged(stall.ErrNotJudged)
 	}
 	return err
 }
 
 func drillFailed(r drill.Report) bool { return !r.OK() || len(r.Broken()) > 0 }
 
-// markNotJudged attaches an exit code to excuse.ErrNotJudged, and returns other errors unchanged.
+// markNotJudged attaches an exit code to stall.ErrNotJudged, and returns other errors unchanged.
 func markNotJudged(err error) error {
-	if !errors.Is(err, excuse.ErrNotJudged) {
+	if !errors.Is(err, stall.ErrNotJudged) {
 		return err
 	}
 	return exit.New(exit.NotJudged, err.Error(), "run it again on an idle machine")

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/drill"
-	"roundtable/internal/antelope/trialdir"
+	"roundtable/node"
 )
 
 func drillSoakCommand() *cobra.Command {
@@ -41,7 +41,7 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				if p.Sandbox.Dir, err = os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-"); err != nil {
+				if p.Sandbox.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
 					return err
 				}
 			}

@@ -6,17 +6,16 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
 )
 
 // loadServiceEnvironment loads the environment of a home's service into this process, so that the command uses the same
 // configuration, credentials and proxy as the service. When running as root, call it before switching to the home's
 // owner.
 func (m machine) loadServiceEnvironment(home string) doctor.Environment {
-	home, err := userpath.Abs(home)
+	home, err := fsutil.Abs(home)
 	if err != nil {
 		return doctor.Environment{Err: err}
 	}

@@ -14,9 +14,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/internal/lib/netfault"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/internal/netfault"
 )
 
 // explain converts a client error into one with an exit code and a hint. It returns other errors unchanged.

@@ -14,10 +14,10 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/lib/duration"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/textutil"
 )
 
 // eventFilter selects events by --since and --kind.
@@ -56,7 +56,7 @@ func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
 			return w, nil
 		}
 	}
-	length, err := duration.Parse(from)
+	length, err := textutil.ParseDuration(from)
 	if err != nil || length <= 0 {
 		return w, exit.Usagef("use 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or an event id such as 1520.1",
 			"--since %q is neither a time nor an event id", from)

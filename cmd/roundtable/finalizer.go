@@ -9,7 +9,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/term"
 )
 
 func finalizerCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // TestScheduledChanges: covers scheduled handoffs and maintenance with a time limit.

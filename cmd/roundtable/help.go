@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/term"
 )
 
 var groups = []*cobra.Group{

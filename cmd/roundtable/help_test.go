@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // commands lists c and its visible subcommands, parents first, without cobra's own.

@@ -23,8 +23,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/test/poll"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/test/kit"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files; review the diff")
@@ -250,7 +250,7 @@ func (l *lines) String() string {
 // await waits until the output contains text.
 func (l *lines) await(t *testing.T, text string) {
 	t.Helper()
-	poll.Watch(t, 10*time.Second, fmt.Sprintf("%q in the output", text),
+	kit.Watch(t, 10*time.Second, fmt.Sprintf("%q in the output", text),
 		func() (string, <-chan struct{}) { return l.String(), l.more },
 		func(output string) bool { return strings.Contains(output, text) })
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/hint"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
 )
 
 // A command pasted from a hint must act on the right cluster, so hints are rewritten to select the cluster the same way

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/feature/alert"
-	"roundtable/test/files"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/test/kit"
 )
 
 var (
@@ -36,7 +36,7 @@ func allHints(t *testing.T) (hints []string) {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		source := files.Read(t, path)
+		source := kit.ReadFile(t, path)
 		if !strings.Contains(source, "alerts.Add(") && filepath.Base(path) != "lease_vacancy_reason.go" {
 			return nil
 		}

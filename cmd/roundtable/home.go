@@ -10,13 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/cmd/roundtable/internal/transfer"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/difference"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/cmd/roundtable/transfer"
+	"roundtable/internal/difference"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
 )
 
 func homeCommand() *cobra.Command {
@@ -87,7 +86,7 @@ func prepareInput(con *console, home, path string) (setup.Input, error) {
 	case "-":
 		return func() (io.ReadCloser, error) { return io.NopCloser(con.stdin), nil }, nil
 	}
-	path, err := userpath.Abs(path)
+	path, err := fsutil.Abs(path)
 	if err != nil || inHome(home, path) {
 		return func() (io.ReadCloser, error) { return os.Open(path) }, err
 	}
@@ -111,7 +110,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 		if err != nil {
 			return err
 		}
-		dir, err := userpath.Abs(args[0])
+		dir, err := fsutil.Abs(args[0])
 		if err != nil {
 			return err
 		}
@@ -124,7 +123,7 @@ sandbox can write there. It needs root, and takes effect at the service's next s
 
 // serviceOf returns the instance whose systemd unit runs a home. It fails unless this process can manage that unit.
 func serviceOf(home string) (instance.Name, error) {
-	home, err := userpath.Abs(home)
+	home, err := fsutil.Abs(home)
 	name := instance.Of(home)
 	_, systemdErr := os.Stat("/run/systemd/system")
 	_, homeErr := os.Stat(home)

@@ -3,8 +3,8 @@ package main
 import (
 	"testing"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 func TestAnImportsOwnChangeDoesNotPreventItsReload(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/setup"
 	"roundtable/config"
-	"roundtable/internal/feature/instance"
+	"roundtable/internal/instance"
 )
 
 func initCommand() *cobra.Command {

@@ -13,11 +13,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/chain/k1"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/node/k1"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/noderig"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/lib/hint"
-	"roundtable/security"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/hint"
+	"roundtable/internal/security"
 )
 
 func TestInitHidesASnapshotURLThatLacksItsScheme(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/feature/finalizerkey"
-	"roundtable/internal/feature/instance"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/internal/clock"
+	"roundtable/internal/instance"
+	"roundtable/node/finalizer"
 )
 
 // How long init --start waits for a node's finalizer keys.
@@ -33,20 +33,20 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 			return o, err
 		}
 		if i < 0 {
-			generated, _ := finalizerkey.Generated(home)
+			generated, _ := finalizer.Generated(home)
 			for _, key := range uncheckedKeys(o, keys, generated.Key) {
 				con.err.Line("warning: cannot tell from the chain whether another node has the finalizer key %s... "+
-					"while the key is inactive. Delete it from any other node", finalizerkey.Short(key))
+					"while the key is inactive. Delete it from any other node", finalizer.Short(key))
 			}
 			return o, nil
 		}
-		key := finalizerkey.Short(keys[i]) + "..."
+		key := finalizer.Short(keys[i]) + "..."
 		flag := instance.Flag(home)
-		switch standing := finalizerkey.StatusOf(home, keys[i]); {
-		case standing == finalizerkey.InUse:
+		switch standing := finalizer.StatusOf(home, keys[i]); {
+		case standing == finalizer.InUse:
 			return o, exit.New(exit.Failed,
 				"another node has voted with the finalizer key "+key+", so this member runs without it",
-				"delete that key's line from your "+finalizerkey.Source(home, keys[i])+
+				"delete that key's line from your "+finalizer.Source(home, keys[i])+
 					" and run this command again, which generates a new key if none is left; "+
 					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
 		case waitingSince.IsZero():

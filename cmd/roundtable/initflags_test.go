@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // TestInitFrom: --from copies a home once, from a directory of links like a mounted Kubernetes Secret. A rerun does not

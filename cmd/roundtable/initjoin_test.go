@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
-	"roundtable/security"
+	"roundtable/internal/security"
 )
 
 // joinServer is a member that accepts join requests.

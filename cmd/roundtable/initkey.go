@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/chain/k1"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/node"
 	"roundtable/node/gate"
-	"roundtable/node/k1"
 )
 
 // checkInstalledKey compares a ready member's key file with the keys on chain. A member can be ready despite a wrong

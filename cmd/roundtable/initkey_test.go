@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/term"
 )
 
 func TestInitComparesTheKeyFileWithTheChain(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"syscall"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/node/running"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/internal/instance"
+	"roundtable/internal/netutil"
+	"roundtable/node/attach/running"
 )
 
 // checkRunningNodeos suggests attach if nodeos is already running, before init creates a home or uses an invitation.
@@ -59,7 +59,7 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 func nodeAddressInUse(ctx context.Context, o setup.Options) string {
 	for _, address := range []string{
 		cmp.Or(os.Getenv("ROUNDTABLE_NODE_HTTP"), o.HTTP),
-		netaddr.HostPort(cmp.Or(os.Getenv("ROUNDTABLE_NODE_P2P"), o.P2P)),
+		netutil.HostPort(cmp.Or(os.Getenv("ROUNDTABLE_NODE_P2P"), o.P2P)),
 	} {
 		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {
 			l.Close()

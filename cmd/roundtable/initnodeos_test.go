@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/node/running"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/node/attach/running"
 )
 
 func TestInitBesideARunningNodeos(t *testing.T) {

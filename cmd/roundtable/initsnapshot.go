@@ -14,11 +14,11 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/chain/nodeargs"
+	"roundtable/chain/snapshotfile"
 	"roundtable/config"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/internal/antelope/snapshotfile"
-	"roundtable/internal/feature/firststart"
 	"roundtable/node"
+	"roundtable/node/local"
 )
 
 // startLog collects the snapshot problems that a member has logged since its manager started. It reads the log from the
@@ -64,9 +64,9 @@ func (l *startLog) parseLine(line wire.LogLine) {
 		for _, m := range quotedField.FindAllStringSubmatch(line.Fields, -1) {
 			fields[m[1]], _ = strconv.Unquote(m[2])
 		}
-		if defect := fields[firststart.DefectKey]; defect != "" || line.Message == firststart.FetchingMessage {
+		if defect := fields[local.DefectKey]; defect != "" || line.Message == local.FetchingMessage {
 			l.defect = defect
-			l.defectHint = fields[firststart.DefectHintKey]
+			l.defectHint = fields[local.DefectHintKey]
 		}
 		return
 	}
@@ -142,7 +142,7 @@ func onDifferentChain(ctx context.Context, c *config.Config, o wire.Overview, se
 	case !chainKnown:
 		return false
 	case self.Node == "starting":
-		return firststart.Pending(c.Manager.Home) && snapshotfile.OfOtherChain(c.Bootstrap.Snapshot, o.ChainID)
+		return local.IsFirstStart(c.Manager.Home) && snapshotfile.OfOtherChain(c.Bootstrap.Snapshot, o.ChainID)
 	case self.Node != "running":
 		return false
 	}

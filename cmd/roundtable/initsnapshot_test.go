@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/chain/snapshotfile"
+	"roundtable/cmd/roundtable/doctor"
 	"roundtable/config"
-	"roundtable/internal/antelope/snapshotfile"
 )
 
 func TestInitGivesUpOnAWrongSnapshotOnly(t *testing.T) {

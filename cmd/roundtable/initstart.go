@@ -15,17 +15,17 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
 	"roundtable/config"
-	"roundtable/internal/feature/finalizerkey"
-	"roundtable/internal/feature/firststart"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
+	"roundtable/internal/netutil"
 	"roundtable/manager"
+	"roundtable/node/finalizer"
+	"roundtable/node/keeper"
+	"roundtable/node/local"
 )
 
 // initAndStart sets up and starts a member on this host. It acts as root only to open the operator's files and start
@@ -118,7 +118,7 @@ func allowLinkedHome(ctx context.Context, con *console, name instance.Name) erro
 // keepInstancePorts restores the configured ports of a named instance that has completed its first start.
 // assignInstancePorts sees those ports as in use, and would otherwise move the instance to new ones.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
-	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
+	if instance.Of(o.Home) == instance.Default || local.IsFirstStart(o.Home) {
 		return
 	}
 	c, _ := config.Load(filepath.Join(o.Home, "config.toml"), nil, nil) // even an invalid config has ports
@@ -134,7 +134,7 @@ func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 
 // socketClient returns a client that asks only a home's manager. Another member's overview would describe that member.
 func socketClient(home string) (*client.Client, error) {
-	return client.New(client.Config{Servers: []string{netaddr.SocketURL(filepath.Join(home, "api.sock"))}})
+	return client.New(client.Config{Servers: []string{netutil.SocketURL(filepath.Join(home, "api.sock"))}})
 }
 
 // localOverview fetches the overview from a home's manager, without falling back to other members.
@@ -195,7 +195,7 @@ func checkNewHost(ctx context.Context, con *console, doctorOpts doctor.Options) 
 
 func printNextStep(con *console, home string, o wire.Overview) {
 	con.printf("%s is ready.", o.Member)
-	f, generated := finalizerkey.Generated(home)
+	f, generated := finalizer.Generated(home)
 	if generated && slices.Contains(o.FinalizerKeys[o.Member], f.Key) && o.Finality != nil && o.Finality.State != "off" {
 		con.printf("\nRegister its finalizer key, on the machine with your wallet:")
 		con.printf("  %s\n", finalizerAction(o, "regfinkey", f.Key, f.Proof))

@@ -13,8 +13,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/feature/firststart"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/node/local"
 )
 
 func TestANewMemberIsReadyOnlyWithARecentBlock(t *testing.T) {
@@ -23,7 +23,7 @@ func TestANewMemberIsReadyOnlyWithARecentBlock(t *testing.T) {
 		self := wire.Member{ID: "m1", Node: "running", Fit: true, Suffrage: "voter"}
 		self.Head.Num, self.Head.Slot = 12, chain.SlotAt(now.Add(-age).UnixMilli())
 		o := wire.Overview{At: wire.FormatMillis(now.UnixMilli()), Member: "m1", Members: []wire.Member{self}}
-		if got, _ := firststart.StageOf(o); (got == firststart.Synced) != want {
+		if got, _ := local.StartStageOf(o); (got == local.Synced) != want {
 			t.Errorf("with a head that is %v old: got stage %d, want ready = %v", age, got, want)
 		}
 	}

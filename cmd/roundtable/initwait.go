@@ -11,14 +11,14 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
-	"roundtable/internal/feature/firststart"
-	"roundtable/internal/feature/instance"
-	"roundtable/manager/nodeupdate"
+	"roundtable/internal/clock"
+	"roundtable/internal/instance"
 	"roundtable/node"
+	"roundtable/node/local"
+	"roundtable/node/update"
 )
 
 // How long init --start waits.
@@ -60,10 +60,10 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 			next = findObstacle(ctx, cl, c, o, &log)
 		}
 		if next == nil {
-			return o, firststart.Finish(home)
+			return o, local.FinishFirstStart(home)
 		}
-		_, self := firststart.StageOf(o)
-		catchingUp := self.Head.Num > head && firststart.IsBehind(o, self)
+		_, self := local.StartStageOf(o)
+		catchingUp := self.Head.Num > head && local.IsBehind(o, self)
 		downloading := self.Node == "stopped" && next.text != last
 		head = self.Head.Num
 		last = next.text
@@ -99,17 +99,17 @@ func (o obstacle) hint(home string) string {
 
 // findObstacle returns what keeps a member from being ready, with its likely cause; nil if it is ready.
 func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview, log *startLog) *obstacle {
-	switch stage, self := firststart.StageOf(o); stage {
-	case firststart.Joining:
+	switch stage, self := local.StartStageOf(o); stage {
+	case local.Joining:
 		return unreachableObstacle(ctx, "joining the cluster", c, c.Manager.Join...)
-	case firststart.Voting:
+	case local.Voting:
 		return unreachableObstacle(ctx, "waiting to become a voter", c)
-	case firststart.Syncing:
+	case local.Syncing:
 		log.follow(ctx, cl, self)
-		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(ctx, c, self, firststart.IsBehind(o, self)))
-	case firststart.Synced:
+		return cmp.Or(snapshotObstacle(ctx, c, o, self, log), nodeObstacle(ctx, c, self, local.IsBehind(o, self)))
+	case local.Synced:
 	}
-	if err := firststart.CheckAddress(ctx, o); err != nil {
+	if err := local.CheckAddress(ctx, o); err != nil {
 		return &obstacle{err.Error(), "correct --advertise, or add the name to DNS", probableMisconfigTimeout}
 	}
 	if !c.MaySign() {
@@ -118,10 +118,10 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	api, err := node.NewClient(node.ClientConfig{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
 	if err == nil {
 		defer api.Close()
-		err = firststart.CheckAccounts(ctx, api, c.Node.Producers)
+		err = local.CheckAccounts(ctx, api, c.Node.Producers)
 	}
 	switch {
-	case errors.Is(err, firststart.ErrUnknownAccount):
+	case errors.Is(err, local.ErrUnknownAccount):
 		return &obstacle{err.Error(), "correct --producers on the founder's host, which must then invite the others " +
 			"again; or, if this is the wrong chain, correct the snapshot and the peers", 0}
 	case err != nil:
@@ -152,7 +152,7 @@ func (o *obstacle) withNames(err error) *obstacle {
 // checkPeerNames is doctor.CheckPeerNames for a home. On error from nodeos' configuration it returns nil: the node runs
 // with an earlier one.
 func checkPeerNames(ctx context.Context, c *config.Config) error {
-	start, err := nodeupdate.PreviewStart(c)
+	start, err := update.PreviewStart(c)
 	if err != nil {
 		return nil //nolint:nilerr // see above
 	}

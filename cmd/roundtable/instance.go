@@ -13,11 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/neighbor"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/feature/instance"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
 )
 
 func instanceCommand() *cobra.Command {
@@ -82,13 +81,13 @@ func addInstance(ctx context.Context, name instance.Name) error {
 // assignInstancePorts finds the host's other instances, and picks free ports for a named instance, except for ports set
 // by flags. It ignores a home without a systemd unit, since such a home may be meant for another host.
 func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
-	home, err := userpath.Abs(o.Home)
+	home, err := fsutil.Abs(o.Home)
 	name := instance.Of(home)
 	if err != nil || o.Home == "" || home != name.Home() {
 		return err
 	}
 	o.Home = home
-	if o.Neighbors, err = neighbor.Find(machineOf(cmd).root, home); err != nil || name == instance.Default {
+	if o.Neighbors, err = setup.FindNeighbors(machineOf(cmd).root, home); err != nil || name == instance.Default {
 		return err
 	}
 	var defaults []*string
@@ -104,12 +103,12 @@ func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
 		o.ReaderListen = net.JoinHostPort(host, "10015")
 		defaults = append(defaults, &o.ReaderListen)
 	}
-	return neighbor.ShiftPorts(cmd.Context(), o.Neighbors, defaults)
+	return setup.ShiftPorts(cmd.Context(), o.Neighbors, defaults)
 }
 
 // checkIsolated refuses to run the manager of a home as a user who could read another instance's keys.
 func checkIsolated(m machine, home string, uid int) error {
-	neighbors, err := neighbor.Find(m.root, home)
+	neighbors, err := setup.FindNeighbors(m.root, home)
 	for _, n := range neighbors {
 		if n.ExposedTo(uid) {
 			return exit.New(exit.Failed,

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/neighbor"
-	"roundtable/internal/feature/instance"
-	"roundtable/test/loopback"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/internal/instance"
+	"roundtable/test/kit"
 )
 
 // sharedHost is a file system with instances.
@@ -134,14 +134,14 @@ func TestErrorsPointToInstances(t *testing.T) {
 func TestPortsAvoidStoppedInstancesAndOtherPrograms(t *testing.T) {
 	h := newSharedHost(t)
 	h.install("testnet", "[manager]\napi = \"0.0.0.0:19081\"\n")
-	neighbors, err := neighbor.Find(h.root, "/nowhere")
+	neighbors, err := setup.FindNeighbors(h.root, "/nowhere")
 	must(t, err)
-	host, _, _ := net.SplitHostPort(loopback.Address(t))
+	host, _, _ := net.SplitHostPort(kit.LoopbackAddress(t))
 	l, err := net.Listen("tcp", host+":19072")
 	must(t, err)
 	defer l.Close()
 	api, raft := host+":19080", host+":19070"
-	must(t, neighbor.ShiftPorts(t.Context(), neighbors, []*string{&api, &raft}))
+	must(t, setup.ShiftPorts(t.Context(), neighbors, []*string{&api, &raft}))
 	if api != host+":19083" || raft != host+":19073" {
 		t.Errorf("got %s and %s", api, raft)
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/internal/feature/instance"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/internal/instance"
 )
 
 // addInstanceFlags adds --instance to every command that has --home.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cluster/operations"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 )
 
 func TestCtrlCEndsTheQuestionAboutDowntime(t *testing.T) {

@@ -15,12 +15,12 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/fsm"
-	"roundtable/internal/lib/tomlfile"
-	"roundtable/textfile"
+	"roundtable/internal/textfile"
+	"roundtable/internal/tomlfile"
 )
 
 // maxJobFileSize is the largest job definition that a manager accepts.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestKeygenMakesBothKinds(t *testing.T) {
@@ -21,7 +21,7 @@ func TestKeygenMakesBothKinds(t *testing.T) {
 		if !regexp.MustCompile(want.recipient).MatchString(got) {
 			t.Errorf("%s: got the recipient %.70q, want %s", flag, got, want.recipient)
 		}
-		if text := files.Read(t, file); !strings.Contains(text, want.identity) || !strings.Contains(text, got) {
+		if text := kit.ReadFile(t, file); !strings.Contains(text, want.identity) || !strings.Contains(text, got) {
 			t.Errorf("%s: the file lacks its recipient, or a key that begins with %q", flag, want.identity)
 		}
 	}

@@ -16,13 +16,13 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/config"
-	"roundtable/internal/feature/blockline"
-	"roundtable/internal/lib/ask"
+	"roundtable/internal/clock"
+	"roundtable/internal/netutil"
 	"roundtable/manager"
+	"roundtable/manager/support"
 )
 
 const (
@@ -91,7 +91,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, cfg *config.Conf
 	show := func(page wire.LogPage) error {
 		fetched += len(page.Lines)
 		if hidesBlocks {
-			page.Lines = slices.DeleteFunc(page.Lines, blockline.Is)
+			page.Lines = slices.DeleteFunc(page.Lines, support.IsBlockLine)
 		}
 		shown += len(page.Lines)
 		logList.note(con.err, page.Omitted)
@@ -229,7 +229,7 @@ func tryEachServer[T any](ctx context.Context, cl *client.Client, member string,
 		value T
 		err   error
 	}
-	race := ask.Race[*client.Client, answer]{
+	race := netutil.AskAtOnce[*client.Client, answer]{
 		Members: cl.Split(), Delay: wait + nextServerDelay,
 		Ask: func(ctx context.Context, c *client.Client) answer {
 			value, err := send(ctx, c)

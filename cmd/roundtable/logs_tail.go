@@ -6,7 +6,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/blockline"
+	"roundtable/manager/support"
 )
 
 // readTail returns the last filter.Last lines that are not about blocks, and the block lines among and after them.
@@ -14,7 +14,7 @@ import (
 // The API's `last` counts every line, and scripts that fetch a single page rely on that. So the counting happens here.
 func readTail(filter client.LogFilter, fetch fetchLogPage) (wire.LogPage, error) {
 	tail, err := joinPages(filter, fetch)
-	if err != nil || !slices.ContainsFunc(tail.Lines, blockline.Is) {
+	if err != nil || !slices.ContainsFunc(tail.Lines, support.IsBlockLine) {
 		return tail, err
 	}
 	count := filter.Last
@@ -40,7 +40,7 @@ func joinPages(filter client.LogFilter, fetch fetchLogPage) (all wire.LogPage, e
 // tailStart returns the index at which the last count lines that are not about blocks begin; 0 if there are fewer.
 func tailStart(lines []wire.LogLine, count int) int {
 	for i, line := range slices.Backward(lines) {
-		if blockline.Is(line) {
+		if support.IsBlockLine(line) {
 			continue
 		}
 		count--

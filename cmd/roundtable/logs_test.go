@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 func TestFollowWaitsForAMemberThatIsDown(t *testing.T) {

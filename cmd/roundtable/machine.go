@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/feature/instance"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/internal/clock"
+	"roundtable/internal/instance"
 )
 
 // localSocket is the manager's socket in the default home, which the packages and images use.

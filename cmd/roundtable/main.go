@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/simnodeos/sim"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/drill"
+	"roundtable/drill/standin"
 	"roundtable/manager"
 )
 
@@ -26,7 +26,7 @@ func main() {
 	manager.RunJobHelper()
 	// A sandbox runs its simulated nodes through a link to this program.
 	if filepath.Base(os.Args[0]) == drill.StandIn {
-		os.Exit(sim.Main(os.Args[1:]))
+		os.Exit(standin.Main(os.Args[1:]))
 	}
 	os.Exit(run(os.Args[1:], thisMachine()))
 }

@@ -10,11 +10,11 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/instance"
+	"roundtable/cluster/hostloss"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/instance"
 )
 
 func membersCommand() *cobra.Command {

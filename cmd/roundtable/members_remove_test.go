@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 func TestRemoveCanBeRepeatedOnATerminal(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/feature/hostloss"
-	"roundtable/internal/feature/instance"
+	"roundtable/cluster/hostloss"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/instance"
 )
 
 // warnIfNoCAKey warns if no member can currently admit the invited host. This is not an error, because an operator who

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/feature/hostloss"
+	"roundtable/cluster/hostloss"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // onlyCAKeyOn returns the host losses of a cluster in which one member has the CA key.

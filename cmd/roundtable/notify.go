@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 	"roundtable/manager/announce"
 )
 
@@ -36,7 +36,7 @@ func notifyTestCommand() *cobra.Command {
 responses. The heartbeat is sent even if the cluster is not producing.`,
 		Example: "roundtable notify test --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		home, err := userpath.Abs(homeOf(cmd))
+		home, err := fsutil.Abs(homeOf(cmd))
 		if err != nil {
 			return err
 		}

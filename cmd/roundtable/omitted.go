@@ -5,8 +5,8 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 )
 
 // A list that is cut without a word looks like the whole truth. So every command notes what it leaves out. The notes go

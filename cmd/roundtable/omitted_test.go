@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/omitted"
 )
 
 func TestACutListSaysSoOnStderr(t *testing.T) {
@@ -29,7 +28,7 @@ func TestACutListSaysSoOnStderr(t *testing.T) {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/cluster/round" {
-			omitted.Write(w.Header(), discarded)
+			wire.WriteOmitted(w.Header(), discarded)
 		}
 		_ = json.NewEncoder(w).Encode(bodies[r.URL.Path])
 	}))

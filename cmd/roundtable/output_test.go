@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
 )
 

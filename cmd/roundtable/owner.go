@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/config"
-	"roundtable/durable"
-	"roundtable/internal/lib/userpath"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
 	"roundtable/manager"
 )
 
@@ -25,7 +25,7 @@ func enterHome(home string) (string, error) {
 	if owner, ok := ownerOf(home); !ok || owner == 0 || os.Geteuid() != 0 {
 		return home, nil
 	}
-	home, err := userpath.Abs(home)
+	home, err := fsutil.Abs(home)
 	if err != nil {
 		return "", err
 	}
@@ -62,7 +62,7 @@ func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 		return nil
 	}
 	for _, name := range names {
-		path, err := userpath.Abs(stringFlag(cmd, name))
+		path, err := fsutil.Abs(stringFlag(cmd, name))
 		if err := errors.Join(err, cmd.Flags().Set(name, path)); err != nil {
 			return err
 		}

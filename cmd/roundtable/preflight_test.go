@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 func TestConfigCheckRefusesWhatAStartWouldOrWhatHasNoEffect(t *testing.T) {

@@ -18,12 +18,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/backup/store"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/userpath"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/child"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/security"
 	"roundtable/node/reader"
-	"roundtable/security"
 )
 
 // pipeGracePeriod is how long an interrupted reader waits for the last blocks of a nodeos that is stopping too.
@@ -229,7 +229,7 @@ func isURL(location string) bool { return strings.Contains(location, "://") }
 func storeAccess(location, envFile string) (storeURL string, env []string, err error) {
 	storeURL = location
 	if !isURL(location) {
-		path, err := userpath.Abs(location)
+		path, err := fsutil.Abs(location)
 		if err != nil {
 			return "", nil, err
 		}

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/node/reader"
 )
 

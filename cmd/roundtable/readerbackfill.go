@@ -12,13 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/backfill"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/antelope/nodeargs"
+	"roundtable/chain/nodeargs"
+	"roundtable/cmd/roundtable/backfill"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/textfile"
 	"roundtable/node/reader"
-	"roundtable/textfile"
 )
 
 var listComment = regexp.MustCompile(`(^|\s)#.*|^\s*(;|//).*`)

@@ -13,9 +13,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/node/reader"
 )
 
@@ -24,7 +24,7 @@ const blockFileHint = "specify a complete .dbin.zst file from merged-blocks/, on
 func readerPrintCommand() *cobra.Command {
 	var whole bool
 	var selected []string
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "print FILE|-", Short: "Show the blocks in a bundle or a one-block file", Args: cobra.ExactArgs(1),
 		Long: `Lists the blocks in a .dbin.zst file, whether Roundtable or Firehose wrote it. --output changes the
 format of that list. --json and --block print whole blocks instead, each as a line of protobuf JSON.`,
@@ -91,7 +91,7 @@ func listBlocks(con *console, name string, in io.Reader) error {
 func readerCheckCommand() *cobra.Command {
 	var o reader.CheckOptions
 	var envFile string
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "check STORE", Short: "Find gaps and damaged bundles in a store", Args: cobra.ExactArgs(1),
 		Long: `Reads every bundle under merged-blocks/ in STORE, which is a folder or a URL, and verifies that the
 bundles form one chain. The command changes nothing and needs no manager.

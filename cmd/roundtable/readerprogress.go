@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/backup/store"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/node/reader"
 )
 

@@ -14,14 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/cluster/control"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/setup"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/fence"
-	"roundtable/internal/lib/textlimit"
+	"roundtable/internal/textfile"
 	"roundtable/manager"
 )
 
@@ -301,7 +300,7 @@ func confirmClock(con *console, checked bool) error {
 	con.err.Line("")
 	con.err.Line("%s", term.Red.Paint("If this machine's clock is behind, slots may be signed twice. It is "+why+"."))
 	con.err.Ask("It shows " + view.Stamp(con.now()) + ". Compare it with another clock; if it is right to the second, type yes:")
-	answer, _ := textlimit.ReadLine(con.stdin)
+	answer, _ := textfile.ReadLine(con.stdin)
 	if strings.TrimSpace(answer) != "yes" {
 		return exit.New(exit.Failed, "the clock is not confirmed. Nothing was changed", "")
 	}
@@ -344,7 +343,7 @@ func confirmOff(con *console, lost, off []string, relays bool) error {
 	con.err.Line("")
 	con.err.Line("%s", term.Red.Paint(risk))
 	con.err.Ask("Make sure that the lost members are " + state + ", then type their IDs (" + strings.Join(lost, ",") + "):")
-	answer, _ := textlimit.ReadLine(con.stdin)
+	answer, _ := textfile.ReadLine(con.stdin)
 	typed := strings.FieldsFunc(answer, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\r' })
 	if unconfirmedIDs := missing(typed); len(unconfirmedIDs) > 0 {
 		return exit.New(exit.Failed, "not confirmed: "+strings.Join(unconfirmedIDs, ", ")+". Nothing was changed", "")
@@ -354,7 +353,7 @@ func confirmOff(con *console, lost, off []string, relays bool) error {
 
 // describeFence says what else the recovered cluster needs before it signs.
 func describeFence(s *fsm.State) string {
-	if fence.HasNoTurns(s.Round.Schedule, s.Cluster.Ours) {
+	if control.HasNoTurns(s.Round.Schedule, s.Cluster.Ours) {
 		return "The account is not in the schedule. After that time, make sure that the lost members are still off, " +
 			"and run `roundtable takeover` here. Otherwise you will miss slots when you are voted in."
 	}

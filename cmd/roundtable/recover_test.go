@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/cluster"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
 )
 

@@ -11,17 +11,17 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cluster/control/operations"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/backup/runner"
+	"roundtable/cluster/operations"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/config"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/hint"
-	"roundtable/manager/nodebackup"
-	"roundtable/manager/nodeupdate"
+	"roundtable/internal/clock"
+	"roundtable/internal/hint"
+	"roundtable/node/keeper"
+	"roundtable/node/update"
 )
 
 // reloadTimeout is below the systemd unit's TimeoutStartSec, which also applies to ExecReload.
@@ -94,7 +94,7 @@ func checkBootstrapSource(con *console, c *config.Config) error {
 	if !c.HasNode() || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
 	}
-	start, err := nodeupdate.PreviewStart(c)
+	start, err := update.PreviewStart(c)
 	if err != nil { // pendingChange reports this error
 		start.DataDir = c.Node.DataDir
 		start.Program.Args = c.Node.Args
@@ -102,7 +102,7 @@ func checkBootstrapSource(con *console, c *config.Config) error {
 	if data, err := start.Layout().Holds(); err != nil || !data.Empty() {
 		return nil //nolint:nilerr // a node that may have data does not depend on the source
 	}
-	origin, err := nodebackup.PreviewOrigin(c, start.Setup)
+	origin, err := runner.PreviewOrigin(c, start.Setup)
 	if err != nil {
 		message, advice := hint.Split(err)
 		return exit.New(exit.Failed, "the manager was replaced, but its node has no data and cannot start: "+message,

@@ -7,14 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
-	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/target"
+	"roundtable/cmd/roundtable/term"
 )
 
 // remote sets up a command that sends requests: it adds the output and connection flags and runs f with a client.
 // With --url, the command reads a repository instead, and the client is nil.
 func remote(cmd *cobra.Command, f func(*cobra.Command, []string, *console, *client.Client) error) *cobra.Command {
-	return local(withConnection(cmd), func(cmd *cobra.Command, args []string, con *console) error {
+	return withoutManager(withConnection(cmd), func(cmd *cobra.Command, args []string, con *console) error {
 		if stringFlag(cmd, "url") != "" { // the files for a connection may have been lost with the home
 			return explain(f(cmd, args, con, nil))
 		}

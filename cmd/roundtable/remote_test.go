@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/security"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/internal/security"
 )
 
 // TestNextServer: a server that is down and one without a leader are skipped.

@@ -8,9 +8,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/lib/difference"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/difference"
 )
 
 // confirmingDrops wraps a request that replaces a whole, such as the overlay. If the cluster refuses because settings

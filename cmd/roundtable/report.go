@@ -9,11 +9,11 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/gate"
 )

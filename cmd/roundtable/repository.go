@@ -19,15 +19,14 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/durable"
-	"roundtable/internal/lib/agekey"
-	"roundtable/internal/lib/redact"
-	"roundtable/internal/lib/stuck"
-	"roundtable/meter"
-	"roundtable/textfile"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/durable"
+	"roundtable/internal/redact"
+	"roundtable/internal/stuck"
+	"roundtable/internal/textfile"
+	"roundtable/internal/textutil"
 )
 
 // directRepository identifies a repository that is accessed without a manager.
@@ -155,7 +154,7 @@ func progressText(p backup.Progress) string {
 	if p.Total == 0 {
 		return p.Text
 	}
-	text := fmt.Sprintf("%s of %s", meter.FormatSize(p.Done), view.Size(p.Total))
+	text := fmt.Sprintf("%s of %s", textutil.FormatSize(p.Done), view.Size(p.Total))
 	if p.Text != "" {
 		text += ", " + p.Text
 	}
@@ -260,7 +259,7 @@ func restoreDirectly(cmd *cobra.Command, con *console, f directRepository, id, f
 
 func backupKeygenCommand() *cobra.Command {
 	var classic bool
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "keygen FILE", Short: "Generate a repository encryption key", Args: cobra.ExactArgs(1),
 		Long: `Writes a new encryption key (an age identity) to FILE, and prints its public key (the age
 recipient). FILE must not exist yet, and is readable only by its owner. On every member, set the
@@ -270,7 +269,7 @@ the key, they cannot be read.`,
 	}, func(_ *cobra.Command, args []string, con *console) error {
 		generate := worker.NewKey
 		if classic {
-			generate = agekey.NewClassic
+			generate = backup.NewClassicAgeKey
 		}
 		text, recipient, err := generate(con.now())
 		if err != nil {

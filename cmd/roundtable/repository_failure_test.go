@@ -13,9 +13,9 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestBackupCheckTellsARefusalFromSilence(t *testing.T) {
@@ -55,7 +55,7 @@ func TestBackupCheckRefusesAnAddedRecipient(t *testing.T) {
 	if err := errors.Join(keyErr, addedErr); err != nil {
 		t.Fatal(err)
 	}
-	keyFile := files.Write(t, filepath.Join(t.TempDir(), "backup.key"), key)
+	keyFile := kit.WriteFile(t, filepath.Join(t.TempDir(), "backup.key"), key)
 	settings := config.Repository{URL: "file://" + t.TempDir(), EncryptionKeyFile: keyFile}
 	create := worker.Job{Do: worker.DoReady, Create: true, Source: &backup.Source{}}
 	create.Repository = worker.Repository{URL: settings.URL, Key: string(key)}

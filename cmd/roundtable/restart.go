@@ -5,7 +5,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 func addRollingFlags(cmd *cobra.Command, limit, queue *string) {

@@ -9,10 +9,10 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cluster/control/operations"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cluster/operations"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/fsm"
 )
 

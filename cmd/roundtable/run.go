@@ -20,14 +20,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/backup/worker"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
-	"roundtable/internal/feature/keeper"
-	"roundtable/internal/lib/child"
-	"roundtable/internal/lib/hang"
-	"roundtable/logkey"
+	"roundtable/internal/child"
+	"roundtable/internal/logkey"
+	"roundtable/internal/security"
+	"roundtable/internal/stuck"
 	"roundtable/manager"
-	"roundtable/security"
+	"roundtable/node/keeper"
 )
 
 func runCommand() *cobra.Command {
@@ -66,7 +66,7 @@ a usage error. If the keeper crashes, it exits with SIGABRT.`,
 			code, err := keeper.Run(keeper.Config{
 				Home: conf.Manager.Home, Stop: stop, Log: log.With(logkey.Part, "keeper"),
 				Args:       []string{"manage", "--home", home, "--protocol", strconv.Itoa(keeper.Protocol)},
-				StopLimits: hang.Limits{Still: conf.Node.StopTimeout.D(), Whole: conf.Node.StopLimit.D()},
+				StopLimits: stuck.HangLimits{Still: conf.Node.StopTimeout.D(), Whole: conf.Node.StopLimit.D()},
 			})
 			flushAndExit(queue, code, err)
 			return nil

@@ -10,12 +10,12 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/config"
 	"roundtable/manager"
-	"roundtable/manager/nodeupdate"
 	"roundtable/node/gate"
-	"roundtable/test/files"
+	"roundtable/node/update"
+	"roundtable/test/kit"
 )
 
 // savedForm is a file as a user may save it. With a cause, it may be refused, by a message that names the cause.
@@ -24,7 +24,7 @@ type savedForm struct{ name, text, cause string }
 // savedForms returns the forms of a sample. Each | in it marks a place for a pasted character.
 func savedForms(sample string) (forms []savedForm) {
 	clean := strings.ReplaceAll(sample, "|", "")
-	for name, text := range files.AsSaved(clean) {
+	for name, text := range kit.AsSaved(clean) {
 		forms = append(forms, savedForm{name, text, ""})
 	}
 	forms = append(forms,
@@ -58,7 +58,7 @@ func savedForms(sample string) (forms []savedForm) {
 func TestSavedFilesGiveTheCleanResultOrTheCause(t *testing.T) {
 	key := newKey(t).Export()
 	start := func(c *config.Config) (any, error) {
-		preview, err := nodeupdate.PreviewStart(c)
+		preview, err := update.PreviewStart(c)
 		return []any{preview.Config, preview.Program.Path, preview.Program.Args}, err
 	}
 	for name, tc := range map[string]struct {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/doctor"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 )
 
 func TestAQuestionHasOneItemALine(t *testing.T) {

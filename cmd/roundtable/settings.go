@@ -12,11 +12,11 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/antelope/nodeargs"
-	"roundtable/textfile"
+	"roundtable/chain/nodeargs"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/textfile"
 )
 
 func configCommand() *cobra.Command {

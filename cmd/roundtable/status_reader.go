@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/view"
 )
 
 func readerStatusCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // commandEquivalents maps the commands of other tools (Patroni, Consul, kubectl, restic, Docker) to their equivalents

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // TestSuggestions: a mistyped command, or one from another tool, suggests the right one.

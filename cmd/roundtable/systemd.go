@@ -8,7 +8,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // service is the part of manager.Live that provides the health check and status line.

@@ -7,9 +7,9 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/feature/finalizerkey"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/node/finalizer"
 )
 
 func takeoverCommand() *cobra.Command {
@@ -118,11 +118,11 @@ func printVoteAdvice(w *term.Printer, o wire.Overview) {
 		if keys := o.FinalizerKeys[m.ID]; !m.Alive && len(keys) > 0 {
 			named = true
 			w.Line("if that is the old node of %s:", m.ID)
-			w.Line("  %s", finalizerkey.ActivateCommand(account, keys[0]))
+			w.Line("  %s", finalizer.ActivateCommand(account, keys[0]))
 		}
 	}
 	if !named {
-		w.Line("  %s", finalizerkey.ActivateCommand(account, "PUB_BLS_OF_THAT_NODE"))
+		w.Line("  %s", finalizer.ActivateCommand(account, "PUB_BLS_OF_THAT_NODE"))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 	"roundtable/fsm"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
 	"roundtable/fsm"
-	"roundtable/internal/feature/instance"
+	"roundtable/internal/instance"
 )
 
 // version is set by the linker: -X main.version=v1.2.3. Otherwise it is the tag or commit that the go command recorded.
@@ -64,7 +64,7 @@ type versionReport struct {
 
 func versionCommand() *cobra.Command {
 	clientOnly := false
-	cmd := local(withConnection(&cobra.Command{
+	cmd := withoutManager(withConnection(&cobra.Command{
 		Use: "version", Short: "Show client and manager versions", Args: cobra.NoArgs,
 		Long: `Shows the version of this program and of the manager that answers. Succeeds even if no manager is
 reachable.`,

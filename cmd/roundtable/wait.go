@@ -11,11 +11,11 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 // Default values for --timeout.

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/exit"
 )
 
 // TestWait: each step and each part's result is printed once, and the exit code is the operation's outcome.

@@ -18,21 +18,20 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
-	"roundtable/clock"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/lib/accept"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/netaddr"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/observe"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/cmd/roundtable/view"
+	"roundtable/internal/clock"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/netutil"
 	"roundtable/node"
-	"roundtable/node/running"
-	"roundtable/observe"
+	"roundtable/node/attach/running"
 )
 
 func watchNodeCommand() *cobra.Command {
 	var o watchOptions
-	cmd := local(&cobra.Command{
+	cmd := withoutManager(&cobra.Command{
 		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
 		Long: `Monitors a nodeos and shows alerts, the current producer, the next window, the slots missed since
 the command started, the head block, peers and votes. The command only reads the node's HTTP API: it
@@ -302,7 +301,7 @@ func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, add
 	}
 	notes.Line("metrics are at http://%s/metrics", l.Addr())
 	srv := &http.Server{Handler: mux, ReadTimeout: readTimeout, WriteTimeout: 15 * time.Second, IdleTimeout: time.Minute}
-	go func() { _ = srv.Serve(accept.Retrying(l, nil)) }()
+	go func() { _ = srv.Serve(netutil.RetryingListener(l, nil)) }()
 	return func() { _ = srv.Close() }, nil
 }
 
@@ -313,5 +312,5 @@ func sameEndpoint(a, b string) bool {
 	if firstIsSocket || secondIsSocket {
 		return firstIsSocket && secondIsSocket && fsutil.SamePath(first, second)
 	}
-	return netaddr.Same(a, b)
+	return netutil.SameAddress(a, b)
 }

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/onchain"
-	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/lib/netfault"
+	"roundtable/cmd/roundtable/exit"
+	"roundtable/cmd/roundtable/observe"
+	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/netfault"
 	"roundtable/node"
 )
 
-// verdictSeverity gives the severity of each unhealthy onchain.Verdict. NotScheduled is only a warning, because a
+// verdictSeverity gives the severity of each unhealthy observe.ChainVerdict. NotScheduled is only a warning, because a
 // producer outside the elected set is never in the schedule.
-var verdictSeverity = map[onchain.Verdict]string{
-	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
+var verdictSeverity = map[observe.ChainVerdict]string{
+	observe.MissingSlots: wire.Warning, observe.NotScheduled: wire.Warning, observe.NotProducing: wire.Critical,
 }
 
 // watchChain implements watch --chain-api. Every failure exits with Nagios' UNKNOWN code, because the usage exit code
@@ -40,7 +40,7 @@ func watchChain(ctx context.Context, con *console, o watchOptions) error {
 		return usageError("--chain-api is not a URL", "for example: https://api.example.org")
 	}
 	defer api.Close()
-	r, err := onchain.Ask(ctx, api, o.producers, con.now())
+	r, err := observe.AskChain(ctx, api, o.producers, con.now())
 	if request, ok := errors.AsType[*url.Error](err); ok { // its URL may contain an API key
 		err = request.Err
 	}

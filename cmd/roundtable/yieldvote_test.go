@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/term"
 )
 
 // Whoever goes back to a plain nodeos has stopped that host's member before the yield.

@@ -66,7 +66,7 @@
 //
 // A build can set its version, and built-in arguments that precede the command line's:
 //
-//	go build -ldflags "-X roundtable/cmd/simnodeos/sim.Version=v1.2.3 -X 'roundtable/cmd/simnodeos/sim.Args=--sim-never-sync'"
+//	go build -ldflags "-X roundtable/cmd/simnodeos/standin.Version=v1.2.3 -X 'roundtable/cmd/simnodeos/standin.Args=--sim-never-sync'"
 //
 // Its data directory uses nodeos' file names but its own formats, except for the first bytes of blocks.log and
 // blocks.index. It reacts like nodeos to missing, truncated, damaged or mismatched files. A node can start and sync

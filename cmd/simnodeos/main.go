@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"roundtable/cmd/simnodeos/sim"
+	"roundtable/drill/standin"
 )
 
-func main() { os.Exit(sim.Main(os.Args[1:])) }
+func main() { os.Exit(standin.Main(os.Args[1:])) }

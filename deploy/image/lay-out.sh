@@ -27,7 +27,7 @@ install -m 0755 ../roundtable ../simnodeos programs/usr/bin/
 install -d -m 0700 programs/var/lib/roundtable programs/homes/{m{1,2,3,4,5,6,7},tokens,scraper,prometheus}
 doc=usr/share/doc/roundtable
 install -D -m 0644 -t programs/$doc "$root"/{LICENSE,NOTICE}
-GOOS='' GOARCH='' go -C "$root" run ./packaging/content licenses >programs/$doc/THIRD-PARTY-LICENSES
+GOOS='' GOARCH='' go -C "$root" run ./deploy/debian/content licenses >programs/$doc/THIRD-PARTY-LICENSES
 pack system.tar 0 system etc etc/passwd etc/group etc/ssl etc/ssl/certs etc/ssl/certs/ca-certificates.crt tmp
 pack programs.tar 0 programs usr usr/bin usr/bin/roundtable usr/bin/simnodeos var var/lib homes
 pack programs.tar 0 programs usr/share usr/share/doc $doc $doc/{LICENSE,NOTICE,THIRD-PARTY-LICENSES}

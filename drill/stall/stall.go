@@ -16,8 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/clock"
-	"roundtable/internal/feature/excuse"
+	"roundtable/internal/clock"
 )
 
 const (
@@ -36,14 +35,6 @@ type Stall struct {
 	Cause    string // such as "CPU 1" or "the disk"
 	From, To time.Time
 }
-
-// String describes the stall in one line.
-func (s Stall) String() string { return excuse.Stall(s).String() }
-
-// Covers reports whether the stall could have cost a slot. A block is built during the slot before its timestamp, and
-// is useless if more than one slot late. After a stall, nodeos first finishes the block in progress, which takes up to
-// one more slot. A stall that outlasts the lease also causes a failover.
-func (s Stall) Covers(slot uint64) bool { return excuse.Stall(s).Covers(slot) }
 
 // Monitor runs the probes. It is safe for concurrent use.
 type Monitor struct {

@@ -5,7 +5,6 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/feature/leaseanswer"
 )
 
 // answer is the newest lease that a leader has sent to a process [S16]. The zero value is none.
@@ -22,7 +21,7 @@ func (t *table) answerSteps(w world, m int, out []step) []step {
 	receive := func(epoch uint64, incarnation string, last uint8) {
 		for n := range me.incarnation + 1 {
 			a := answer{uint8(epoch), last, n}
-			if incarnation == process(m, n) && leaseanswer.IsNewer(a.lease(m), me.answer.lease(m)) {
+			if incarnation == process(m, n) && fsm.IsNewerLeaseAnswer(a.lease(m), me.answer.lease(m)) {
 				to := w
 				to.members[m].answer = a
 				out = append(out, step{to, func() string {
@@ -50,5 +49,5 @@ func (t *table) knownLease(w world, m int) fsm.Lease {
 	if !t.rules.SameEpoch && told.Open() {
 		told.Epoch = applied.Epoch
 	}
-	return leaseanswer.Extend(applied, told)
+	return fsm.ExtendByLeaseAnswer(applied, told)
 }

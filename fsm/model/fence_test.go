@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/chain"
-	"roundtable/internal/feature/fence"
+	"roundtable/cluster/control"
 )
 
 // After a recovery, two groups share only the chain. The model tries every pair of slots in which they can decide to
@@ -27,10 +27,10 @@ func (p places) ours(slot chain.Slot) bool {
 }
 
 // seen is the chain at a moment, if the other side signs from a slot on.
-func (p places) seen(signsFrom, now chain.Slot) fence.Chain {
-	return fence.Chain{Round: p.round(), Ours: p.ours, Empty: func(first chain.Slot) bool {
+func (p places) seen(signsFrom, now chain.Slot) control.TurnChain {
+	return control.TurnChain{Round: p.round(), Ours: p.ours, Empty: func(first chain.Slot) bool {
 		block := max(first, signsFrom)
-		return block > first.WindowLast() || block+fence.ArrivalSlots > now
+		return block > first.WindowLast() || block+control.TurnArrivalSlots > now
 	}}
 }
 
@@ -50,19 +50,19 @@ func allPlaces() (list []places) {
 	return list
 }
 
-type fenceRule func(side fence.Side, c fence.Chain, from, now chain.Slot) bool
+type fenceRule func(side control.RecoverySide, c control.TurnChain, from, now chain.Slot) bool
 
 // bothBegin reports whether a rule lets both sides begin.
 func (p places) bothBegin(mayBegin fenceRule) bool {
 	from, end := p.round()+5, fenceRounds*p.round()
-	for _, sides := range [][2]fence.Side{{fence.OldGroup, fence.Survivor}, {fence.Survivor, fence.OldGroup}} {
+	for _, sides := range [][2]control.RecoverySide{{control.OldGroupSide, control.SurvivorSide}, {control.SurvivorSide, control.OldGroupSide}} {
 		for first := range end {
-			resumesFreely := sides[0] == fence.OldGroup && first <= from
+			resumesFreely := sides[0] == control.OldGroupSide && first <= from
 			if !resumesFreely && !mayBegin(sides[0], p.seen(end, first), from, first) {
 				continue
 			}
 			for second := first; second < end; second++ {
-				if mayBegin(sides[1], p.seen(first+fence.StartSlots, second), from, second) {
+				if mayBegin(sides[1], p.seen(first+control.TurnStartSlots, second), from, second) {
 					return true
 				}
 			}
@@ -73,20 +73,20 @@ func (p places) bothBegin(mayBegin fenceRule) bool {
 
 func TestOnlyOneSideOfARecoveryBegins(t *testing.T) {
 	for _, p := range allPlaces() {
-		if p.bothBegin(fence.MayBegin) {
+		if p.bothBegin(control.MayBeginTurn) {
 			t.Fatalf("both sides begin with %+v", p)
 		}
 	}
 }
 
 func TestTheFenceModelRejectsAWaitForATime(t *testing.T) {
-	byTime := func(side fence.Side, c fence.Chain, from, now chain.Slot) bool {
+	byTime := func(side control.RecoverySide, c control.TurnChain, from, now chain.Slot) bool {
 		for first := chain.Slot(0); first < now; first += chain.WindowSlots {
 			if c.Ours(first) && !c.Empty(first) {
 				return false
 			}
 		}
-		return side == fence.Survivor && now > from+2*c.Round
+		return side == control.SurvivorSide && now > from+2*c.Round
 	}
 	if (places{producers: 3}).bothBegin(byTime) {
 		t.Error("it fails even for a producer that stays in the schedule")
@@ -98,10 +98,10 @@ func TestTheFenceModelRejectsAWaitForATime(t *testing.T) {
 
 func TestASideThatIsAloneBeginsWithinTwoRounds(t *testing.T) {
 	for _, p := range []places{{producers: 1}, {producers: 3}, {producers: 21}} {
-		for _, side := range []fence.Side{fence.Survivor, fence.OldGroup} {
+		for _, side := range []control.RecoverySide{control.SurvivorSide, control.OldGroupSide} {
 			turn := p.round()
 			for now := turn; now < 8*p.round(); now++ {
-				if fence.MayBegin(side, p.seen(1<<30, now), 0, now) {
+				if control.MayBeginTurn(side, p.seen(1<<30, now), 0, now) {
 					turn = now
 				} else if now > turn+2*p.round() {
 					t.Fatalf("%d producers: side %d has had no turn from slot %d to %d", p.producers, side, turn, now)

@@ -13,14 +13,14 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/lib/panics"
-	"roundtable/logkey"
-	"roundtable/meter"
-	"roundtable/notify"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/metrics"
+	"roundtable/internal/notify"
+	"roundtable/internal/panics"
 )
 
 const (
@@ -49,7 +49,7 @@ type Config struct {
 type Announcer struct {
 	cfg    Config
 	report notify.Value[[]byte] // an encoded senderReport; nil if there is no receiver
-	counts meter.Tally
+	counts metrics.Tally
 	poster *poster
 
 	problem notify.Value[string]

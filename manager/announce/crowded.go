@@ -3,8 +3,8 @@ package announce
 import (
 	"fmt"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // The members gossip what they have sent, so only a limited number of alerts is tracked at a time. The others wait.

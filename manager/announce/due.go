@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 )
 
 // plan collects the alert changes and history lines that have not been sent yet.

@@ -8,10 +8,10 @@ import (
 	"time"
 	"unicode"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/hint"
-	"roundtable/meter"
+	"roundtable/internal/hint"
+	"roundtable/internal/textutil"
 )
 
 // The states of an event.
@@ -196,7 +196,7 @@ func (e Event) line() string {
 	since, err := time.Parse(time.RFC3339, cmp.Or(e.began, e.Since))
 	until, err2 := time.Parse(time.RFC3339, e.Until)
 	if err == nil && err2 == nil {
-		after = " after " + meter.FormatDuration(max(until.Sub(since), time.Second))
+		after = " after " + textutil.FormatDuration(max(until.Sub(since), time.Second))
 	}
 	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
 }
@@ -207,7 +207,7 @@ func (e Event) timeIfOld(now time.Time) string {
 	if e.State != Happened || e.Code == codeProducing || err != nil || now.Sub(at) < failoverWindow {
 		return ""
 	}
-	return " (" + meter.FormatDuration(now.Sub(at)) + " ago)"
+	return " (" + textutil.FormatDuration(now.Sub(at)) + " ago)"
 }
 
 func (e Event) isCausedBy(cause Event) bool {

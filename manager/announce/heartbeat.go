@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"roundtable/api/status"
-	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/config"
-	"roundtable/logkey"
-	"roundtable/meter"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/metrics"
 )
 
 const (
@@ -36,7 +36,7 @@ type Heartbeat struct {
 	log      *slog.Logger
 	call     func(context.Context, config.Notify) (reply, error)
 	own      atomic.Pointer[lastCall] // nil: the heartbeat is off
-	counts   meter.Tally
+	counts   metrics.Tally
 
 	// The remaining fields are owned by Run.
 	newest      time.Time     // the last accepted call of any member

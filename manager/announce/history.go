@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/feature/chaintime"
 )
 
 const (
@@ -94,7 +94,7 @@ func (t *tracker) readHistory(in input) {
 
 func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
 	at := time.UnixMilli(e.At)
-	if at.Sub(in.now) > chaintime.Tolerance { // the clock was ahead, and the event must not wait for that time
+	if at.Sub(in.now) > control.ChainTimeTolerance { // the clock was ahead, and the event must not wait for that time
 		at = in.now
 	}
 	event, lost := eventOf(e)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"roundtable/config"
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
 )
 
 // runHook passes a message to the operator's program.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 const (

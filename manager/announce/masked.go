@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
 )
 
 // suppresses reports whether to delay an alert because a sent or pending message explains it. An alert that persists is

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 )
 
 const (

@@ -9,7 +9,6 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/feature/memberhost"
 )
 
 const (
@@ -125,7 +124,7 @@ func isQuorumOutage(e fsm.Event) bool {
 }
 
 func hostOf(s *fsm.State, id string) string {
-	return sanitize(memberhost.Of(s.Members[id].API, s.Members[id].Raft))
+	return sanitize(status.HostOf(s.Members[id].API, s.Members[id].Raft))
 }
 
 func withHost(member, host string) string {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 // The three rules. The first two bind a member that has been able to reach the receiver, and to see whether we produce,
@@ -293,7 +293,7 @@ func (m *model) isAtRest() bool {
 
 // TestTheReceiverFollowsTheFacts plays enough seeds to meet every declared alert, or ROUNDTABLE_SEEDS of them.
 func TestTheReceiverFollowsTheFacts(t *testing.T) {
-	first, runs := seed.Get(t), uint64(2*len(alert.Types()))
+	first, runs := kit.Seed(t), uint64(2*len(alert.Types()))
 	if testing.Short() {
 		runs = uint64(len(alert.Types())/factsPerSeed + 1)
 	}

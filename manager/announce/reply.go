@@ -3,7 +3,7 @@ package announce
 import (
 	"log/slog"
 
-	"roundtable/internal/lib/private"
+	"roundtable/internal/private"
 )
 
 // reply is what a receiver answered, whether or not it accepted the message. A server may echo the secret URL in any

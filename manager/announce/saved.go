@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 // If notifications were off for maxAbsence or longer, the events of that period are skipped.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 // The critical phase of an alert is treated like an alert of its own: it must last minAlertAge to be sent, and be over

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 )
 
 // listen returns a function that lets ten minutes pass with member b as given, and returns what was announced of a

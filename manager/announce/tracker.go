@@ -5,10 +5,10 @@ import (
 	"maps"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/feature/alert"
 )
 
 func TestAnAllClearCountsFromBeforeARestart(t *testing.T) {

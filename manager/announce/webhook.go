@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/lib/backoff"
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/netfault"
-	"roundtable/internal/lib/private"
+	"roundtable/internal/backoff"
+	"roundtable/internal/hint"
+	"roundtable/internal/netfault"
+	"roundtable/internal/private"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
-	"roundtable/test/loopback"
+	"roundtable/test/kit"
 )
 
 // hostile is untrusted text, such as a line of nodeos' log or a member's name.
@@ -196,7 +196,7 @@ func TestReceivers(t *testing.T) {
 		})
 	}
 	t.Run("not listening", func(t *testing.T) {
-		nowhere := "http://" + loopback.Localhost(t) + secretPath
+		nowhere := "http://" + kit.Localhost(t) + secretPath
 		_, err := newPoster().post(t.Context(), settings(t, config.FormatSlack, nowhere), message())
 		if err == nil || strings.Contains(err.Error(), "s3cr3t") || !strings.Contains(err.Error(), "refused") {
 			t.Error(err)

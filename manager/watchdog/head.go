@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/chain/nodefiles"
 	"roundtable/cluster/health"
-	"roundtable/internal/feature/peerlogs"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 const (
@@ -61,7 +61,7 @@ func (l headSample) isStranded() bool {
 		return false
 	}
 	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
-	return (age > old && l.pruned) || age > peerlogs.Kept/2
+	return (age > old && l.pruned) || age > nodefiles.PeersKeep/2
 }
 
 // prunedByAll reports whether the other members' block logs all begin after the given block.

@@ -4,15 +4,15 @@ import (
 	"context"
 	"time"
 
-	"roundtable/manager/localnode"
 	"roundtable/node"
+	"roundtable/node/local"
 )
 
 // Local adapts the local node to the Node interface.
-func Local(n *localnode.Node) Node { return &local{Node: n} }
+func Local(n *local.Node) Node { return &ownNode{Node: n} }
 
-type local struct {
-	*localnode.Node
+type ownNode struct {
+	*local.Node
 
 	// Used only by describeState. Sizes are the configured values, in MiB.
 	filledAt   time.Time // time of the last exit caused by a full state database
@@ -20,33 +20,33 @@ type local struct {
 	lastSize   uint64
 }
 
-func (l *local) View() *node.View {
+func (l *ownNode) View() *node.View {
 	v, _ := l.Monitor.View()
 	return v
 }
 
-func (l *local) Since() time.Time {
+func (l *ownNode) Since() time.Time {
 	if st := l.Supervisor.Status(); st.State == node.StateRunning {
 		return st.Since
 	}
 	return time.Time{}
 }
 
-func (l *local) Connections(ctx context.Context) ([]node.Connection, error) {
+func (l *ownNode) Connections(ctx context.Context) ([]node.Connection, error) {
 	return l.Client.Connections(ctx)
 }
 
-func (l *local) Connect(ctx context.Context, addr string) error { return l.Client.Connect(ctx, addr) }
+func (l *ownNode) Connect(ctx context.Context, addr string) error { return l.Client.Connect(ctx, addr) }
 
-func (l *local) Disconnect(ctx context.Context, addr string) error {
+func (l *ownNode) Disconnect(ctx context.Context, addr string) error {
 	return l.Client.Disconnect(ctx, addr)
 }
 
-func (l *local) Spaces() []node.Space { return l.Supervisor.Spaces() }
+func (l *ownNode) Spaces() []node.Space { return l.Supervisor.Spaces() }
 
-func (l *local) Guard() uint64 { return l.Supervisor.StateGuard() }
+func (l *ownNode) Guard() uint64 { return l.Supervisor.StateGuard() }
 
-func (l *local) Shooting() bool {
+func (l *ownNode) Shooting() bool {
 	if !l.Node.Shooting.TryLock() {
 		return true
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/lib/backoff"
+	"roundtable/internal/backoff"
 )
 
 // The backoff after a request that has not restarted the node.

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"roundtable/chain"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 const (

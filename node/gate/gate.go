@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/clock"
-	"roundtable/logkey"
-	"roundtable/meter"
-	"roundtable/node/k1"
-	"roundtable/notify"
+	"roundtable/chain/k1"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/metrics"
+	"roundtable/internal/notify"
 )
 
 // Permit is what the applied raft state allows this manager to sign: the lease, if it belongs to this incarnation (run
@@ -328,24 +328,24 @@ func (g *Gate) recordOf(slot chain.Slot) *Signed {
 
 // Status is a snapshot of the gate for operators, metrics and controllers.
 type Status struct {
-	Permit      Permit             `json:"permit"`
-	Closed      uint64             `json:"closed"`           // this epoch and all earlier ones are over
-	Sealed      string             `json:"sealed,omitempty"` // why the gate is sealed
-	Open        bool               `json:"open"`             // a block in the permit's range could be signed
-	Highest     chain.Slot         `json:"highest"`          // highest slot ever recorded
-	Given       chain.Slot         `json:"given"`            // highest slot with a signature
-	LastStarted chain.Slot         `json:"last_started"`
-	Last        Signed             `json:"last"`      // newest record
-	Confirmed   chain.Block        `json:"confirmed"` // newest block on the node's chain with one of our signatures
-	Block       Announced          `json:"block"`
-	Run         uint64             `json:"run"` // number of calls to Open
-	LastRequest time.Time          `json:"last_request"`
-	Signatures  uint64             `json:"signatures"`
-	Refused     map[string]uint64  `json:"refused"`    // by reason
-	Mismatches  uint64             `json:"mismatches"` // blocks that did not match the record
-	Oddities    uint64             `json:"oddities"`   // packets on stdout that violate the line format
-	Dropped     uint64             `json:"dropped"`    // lines dropped because OnLine was too slow
-	SignSeconds meter.Distribution `json:"sign_seconds"`
+	Permit      Permit               `json:"permit"`
+	Closed      uint64               `json:"closed"`           // this epoch and all earlier ones are over
+	Sealed      string               `json:"sealed,omitempty"` // why the gate is sealed
+	Open        bool                 `json:"open"`             // a block in the permit's range could be signed
+	Highest     chain.Slot           `json:"highest"`          // highest slot ever recorded
+	Given       chain.Slot           `json:"given"`            // highest slot with a signature
+	LastStarted chain.Slot           `json:"last_started"`
+	Last        Signed               `json:"last"`      // newest record
+	Confirmed   chain.Block          `json:"confirmed"` // newest block on the node's chain with one of our signatures
+	Block       Announced            `json:"block"`
+	Run         uint64               `json:"run"` // number of calls to Open
+	LastRequest time.Time            `json:"last_request"`
+	Signatures  uint64               `json:"signatures"`
+	Refused     map[string]uint64    `json:"refused"`    // by reason
+	Mismatches  uint64               `json:"mismatches"` // blocks that did not match the record
+	Oddities    uint64               `json:"oddities"`   // packets on stdout that violate the line format
+	Dropped     uint64               `json:"dropped"`    // lines dropped because OnLine was too slow
+	SignSeconds metrics.Distribution `json:"sign_seconds"`
 
 	Wanted       chain.Slot `json:"wanted,omitempty"`        // newest slot that had to wait for a lease extension
 	SignerFailed chain.Slot `json:"signer_failed,omitempty"` // newest slot for which the signer failed or took over 400 ms

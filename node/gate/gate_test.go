@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 func TestNewRefusesBadConfig(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 const (

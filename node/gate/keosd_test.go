@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/keosd"
-	"roundtable/test/loopback"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 // newKeosd starts a keosd whose wallet "bp" has the development key, and one of another curve.
-func newKeosd(t testing.TB, address string) *keosd.Server {
+func newKeosd(t testing.TB, address string) *fakes.Keosd {
 	t.Helper()
-	s := keosd.New(t, address)
+	s := fakes.NewKeosd(t, address)
 	s.Import("bp", newKeys(t, devPrivate).keys[devPublic])
 	s.Create("bp", "PUB_R1_6FPFZqw5ahYrR9jD96yDbbDNTdKtNqRbze6oTDLntrsANgQKZu")
 	s.Start()
@@ -42,7 +42,7 @@ func TestAWalletMayHoldThousandsOfKeys(t *testing.T) {
 
 // TestKeosdSigner: the gate signs with the keys of a keosd, over TCP and a unix socket, while its wallet is unlocked.
 func TestKeosdSigner(t *testing.T) {
-	for name, address := range map[string]string{"http": loopback.Address(t), "unix": filepath.Join(t.TempDir(), "k.sock")} {
+	for name, address := range map[string]string{"http": kit.LoopbackAddress(t), "unix": filepath.Join(t.TempDir(), "k.sock")} {
 		t.Run(name, func(t *testing.T) {
 			k := newKeosd(t, address)
 			s, err := NewKeosdSigner(t.Context(), k.URL+keosdSignPath, time.Minute) // the path is that of an old signature-provider line
@@ -91,7 +91,7 @@ func TestKeosdSigner(t *testing.T) {
 // TestKeosdStaysUnlocked: a keosd locks its wallets at the first request after its unlock-timeout. A standby signs nothing for days, so its
 // first signature after a failover would fail without Refresh.
 func TestKeosdStaysUnlocked(t *testing.T) {
-	k := newKeosd(t, loopback.Address(t))
+	k := newKeosd(t, kit.LoopbackAddress(t))
 	s, err := NewKeosdSigner(t.Context(), k.URL, time.Minute)
 	if err != nil {
 		t.Fatal(err)
@@ -117,11 +117,11 @@ func TestKeosdStaysUnlocked(t *testing.T) {
 
 // TestKeosdErrors: each error names the address and the next step, without a password.
 func TestKeosdErrors(t *testing.T) {
-	down, empty, other := loopback.Address(t), keosd.New(t, loopback.Address(t)), keosd.New(t, loopback.Address(t))
+	down, empty, other := kit.LoopbackAddress(t), fakes.NewKeosd(t, kit.LoopbackAddress(t)), fakes.NewKeosd(t, kit.LoopbackAddress(t))
 	empty.Start()
 	other.Create("se", "PUB_R1_6FPFZqw5ahYrR9jD96yDbbDNTdKtNqRbze6oTDLntrsANgQKZu")
 	other.Start()
-	host := func(s *keosd.Server) string { return strings.TrimPrefix(s.URL, "http://") }
+	host := func(s *fakes.Keosd) string { return strings.TrimPrefix(s.URL, "http://") }
 	for address, want := range map[string]string{
 		"": "must be http://", "http://u:secret@%zz": "is not a URL", "http://u:secret@host/path": "must be http://", "unix://host/x": "must be http://",
 		"ftp://u:secret@host":             "must be http://",
@@ -138,7 +138,7 @@ func TestKeosdErrors(t *testing.T) {
 }
 
 func TestSlowKeosd(t *testing.T) {
-	k := newKeosd(t, loopback.Address(t))
+	k := newKeosd(t, kit.LoopbackAddress(t))
 	s, err := OpenKeosd(k.URL, 20*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
@@ -151,7 +151,7 @@ func TestSlowKeosd(t *testing.T) {
 
 // BenchmarkKeosdSign is BenchmarkGateSign with a key in another process' place: the difference is what forwarding costs.
 func BenchmarkKeosdSign(b *testing.B) {
-	for name, address := range map[string]string{"http": loopback.Address(b), "unix": filepath.Join(b.TempDir(), "k.sock")} {
+	for name, address := range map[string]string{"http": kit.LoopbackAddress(b), "unix": filepath.Join(b.TempDir(), "k.sock")} {
 		b.Run(name, func(b *testing.B) {
 			s, err := NewKeosdSigner(b.Context(), newKeosd(b, address).URL, time.Minute)
 			if err != nil {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/node/k1"
-	"roundtable/textfile"
+	"roundtable/chain/k1"
+	"roundtable/internal/textfile"
 )
 
 // keyLabels are words that may accompany keys: in the output of `cleos create key --file`, and in lines of a config.ini.

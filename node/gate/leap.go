@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node/internal/logline"
 )
 
 // leapLog derives a block's slot from Leap 5's log, whose announcements (`Starting block` lines) omit it [S13]. Leap
@@ -42,9 +41,9 @@ var (
 // headReports are the lines that report the head, with the function that logs each. If a received block does not become
 // the head, a further line reports the actual head.
 var headReports = [...]struct{ prefix, method string }{
-	{logline.Produced, "produce_block"},
-	{logline.Received, "on_incoming_block"},
-	{logline.NotApplied, "on_incoming_block"},
+	{LogProduced, "produce_block"},
+	{LogReceived, "on_incoming_block"},
+	{LogNotApplied, "on_incoming_block"},
 }
 
 // read handles a trusted line. It returns false if the line needs no Leap-specific handling. Like parseLine, it is
@@ -62,10 +61,10 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	switch {
 	case !l.active:
 		l.active = writtenBy("info ", "main.cpp:", "main") && leapVersion.MatchString(message)
-	case strings.HasPrefix(message, logline.ForkSwitch):
+	case strings.HasPrefix(message, LogForkSwitch):
 		l.forgetHead()
 		return logLine{kind: lineVoid}, true
-	case strings.HasPrefix(message, logline.Starting) && writtenBy("debug", producerFile, "start_block"):
+	case strings.HasPrefix(message, LogStarting) && writtenBy("debug", producerFile, "start_block"):
 		return l.start(message, s[headTime:headThread-1])
 	default:
 		for _, report := range headReports {

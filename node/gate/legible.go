@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"roundtable/chain"
-	"roundtable/node/internal/logline"
 )
 
 const (
@@ -52,7 +51,7 @@ func (l *logHealth) read(line logLine, now chain.Slot) {
 		l.timer = ""
 	case line.thread != "":
 		l.start = fmt.Sprintf("its blocks are started by the thread %q, not by the main thread", strings.TrimSpace(line.thread))
-	case strings.HasPrefix(line.unknown, logline.Starting):
+	case strings.HasPrefix(line.unknown, LogStarting):
 		l.start = "unknown line " + quote(line.unknown)
 	case line.unknown != "":
 		l.timer = "unknown line " + quote(line.unknown)

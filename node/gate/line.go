@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node/internal/logline"
 )
 
 // A nodeos log line has a fixed-width header (console_appender.cpp; docs/design/nodeos.md, fact 2), each part truncated
@@ -73,7 +72,7 @@ func parseLine(s string, main []string) logLine {
 	thread := s[headThread : headFile-1]
 	message := s[headLen:]
 	switch {
-	case strings.HasPrefix(message, logline.Starting):
+	case strings.HasPrefix(message, LogStarting):
 		if l, ok := parseStart(message); ok && isTrustedHeader(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
 			if slices.Contains(main, thread) {
 				return l
@@ -81,18 +80,18 @@ func parseLine(s string, main []string) logLine {
 			return logLine{kind: lineVoid, thread: thread}
 		}
 		return logLine{kind: lineVoid, unknown: message}
-	case strings.HasPrefix(message, logline.Timer):
+	case strings.HasPrefix(message, LogTimer):
 		if num, ok := parseTimer(message); ok && isTrustedHeader(s) && slices.Contains(main, thread) {
 			return logLine{kind: lineTimer, num: num}
 		}
 		return logLine{kind: lineVoid, unknown: message}
-	case strings.HasPrefix(message, logline.Returned):
-		num, _, _ := strings.Cut(strings.TrimPrefix(message, logline.Returned), " returned: ")
+	case strings.HasPrefix(message, LogReturned):
+		num, _, _ := strings.Cut(strings.TrimPrefix(message, LogReturned), " returned: ")
 		if n, ok := parseNum(num); ok {
 			return logLine{kind: lineReturned, num: n}
 		}
 		return logLine{kind: lineVoid}
-	case strings.HasPrefix(message, logline.Aborting):
+	case strings.HasPrefix(message, LogAborting):
 		return logLine{kind: lineVoid}
 	}
 	return logLine{}
@@ -123,7 +122,7 @@ func headerMatches(s, level, file string) bool {
 
 // parseStart parses the complete message `Starting block #N <time> producer P[, deadline <time>]`.
 func parseStart(m string) (logLine, bool) {
-	m = strings.TrimPrefix(m, logline.Starting+"#")
+	m = strings.TrimPrefix(m, LogStarting+"#")
 	num, m, ok := strings.Cut(m, " ")
 	if !ok {
 		return logLine{}, false
@@ -152,7 +151,7 @@ func parseStart(m string) (logLine, bool) {
 
 // parseTimer parses `Produce block timer for N running at <time>`; N is 0 if nodeos was not building a block.
 func parseTimer(m string) (uint32, bool) {
-	num, at, ok := strings.Cut(strings.TrimPrefix(m, logline.Timer), " running at ")
+	num, at, ok := strings.Cut(strings.TrimPrefix(m, LogTimer), " running at ")
 	if !ok {
 		return 0, false
 	}

@@ -4,14 +4,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/meter"
+	"roundtable/internal/metrics"
 )
 
 // counters holds the gate's metrics, which are read without its lock.
 type counters struct {
 	signatures, mismatches, oddities, dropped atomic.Uint64
-	refused                                   meter.Tally
-	latency, waits                            *meter.Histogram
+	refused                                   metrics.Tally
+	latency, waits                            *metrics.Histogram
 	signingState                              atomic.Pointer[signingState] // set by notify
 
 	lastRequest time.Time // protected by g.mu, like the next field
@@ -24,8 +24,8 @@ type signingState struct {
 }
 
 func (c *counters) begin() {
-	c.latency = meter.NewHistogram(meter.Latencies)
-	c.waits = meter.NewHistogram(meter.Latencies)
+	c.latency = metrics.NewHistogram(metrics.LatencyBuckets)
+	c.waits = metrics.NewHistogram(metrics.LatencyBuckets)
 	c.signingState.Store(&signingState{})
 	for _, reason := range reasons {
 		c.refused.Add(reason, 0)
@@ -43,12 +43,12 @@ type Metrics struct {
 	Open        bool   // a block in the permit's range could be signed
 	Sealed      string // why the gate is sealed; "" if it is not
 	Signatures  uint64
-	Refused     map[string]uint64  // by reason; every reason is present
-	Mismatches  uint64             // blocks that did not match the record in Produced or Confirm
-	Oddities    uint64             // packets on stdout that violate the line format
-	Dropped     uint64             // lines dropped because OnLine was too slow
-	SignSeconds meter.Distribution // request latency, excluding waits for a lease extension
-	WaitSeconds meter.Distribution // time spent waiting for a lease extension, whatever the outcome
+	Refused     map[string]uint64    // by reason; every reason is present
+	Mismatches  uint64               // blocks that did not match the record in Produced or Confirm
+	Oddities    uint64               // packets on stdout that violate the line format
+	Dropped     uint64               // lines dropped because OnLine was too slow
+	SignSeconds metrics.Distribution // request latency, excluding waits for a lease extension
+	WaitSeconds metrics.Distribution // time spent waiting for a lease extension, whatever the outcome
 }
 
 // Metrics returns the counters without taking a lock, so that an exporter cannot delay a signature.

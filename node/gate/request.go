@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 const (

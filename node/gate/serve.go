@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/accept"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
+	"roundtable/internal/netutil"
 )
 
 const (
@@ -76,7 +76,7 @@ func (g *Gate) Serve(ctx context.Context) error {
 		return err
 	}
 	g.mu.Lock()
-	l := accept.Retrying(g.listener, g.cfg.Log)
+	l := netutil.RetryingListener(g.listener, g.cfg.Log)
 	g.mu.Unlock()
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/chain"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 func TestServe(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"os"
 	"syscall"
 
-	"roundtable/internal/lib/fileaccess"
-	"roundtable/internal/lib/hint"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // Signer signs with local or remote keys. The gate calls it only for recorded slots, verifies each signature, and never
@@ -53,7 +53,7 @@ func NewFileSigner(path string) (*FileSigner, error) {
 }
 
 // ReadKeys reads a key file in the format of ParseKeys. The file must belong to the manager's user or root, and
-// pass fileaccess.CheckPrivate.
+// pass fsutil.CheckPrivate.
 func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
 	if err != nil {
@@ -83,7 +83,7 @@ func checkKeyFile(path string, info fs.FileInfo) error {
 	if !info.Mode().IsRegular() || info.Size() > 64<<10 {
 		return fmt.Errorf("%w %s: not a regular file of at most 64 KiB", ErrKeyFile, path)
 	}
-	if fileaccess.CheckPrivate(path, info) != nil {
+	if fsutil.CheckPrivate(path, info) != nil {
 		return fmt.Errorf("%w %s: mode %04o lets others read or change it; run: chmod 600 %s",
 			ErrKeyFile, path, info.Mode().Perm(), hint.Quote(path))
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 func TestFileSigner(t *testing.T) {

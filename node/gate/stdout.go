@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // stdout describes where a requesting process writes its log. The zero value means unknown.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // threadWidth is the width of the thread's name in a log line, in bytes.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // speakerEnv makes the test binary run speak.
@@ -142,7 +142,7 @@ func TestNodeosUnderAnyName(t *testing.T) {
 }
 
 func TestAnAdoptedNodeKeepsItsNameWhenItsFileIsRenamed(t *testing.T) {
-	program := files.WriteMode(t, filepath.Join(t.TempDir(), "nodeos"), files.Read(t, "/proc/self/exe"), 0o755)
+	program := kit.WriteFileMode(t, filepath.Join(t.TempDir(), "nodeos"), kit.ReadFile(t, "/proc/self/exe"), 0o755)
 	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), speakerEnv+"=1")
 	in, err1 := cmd.StdinPipe()

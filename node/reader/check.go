@@ -3,7 +3,7 @@ package reader
 import (
 	"context"
 
-	"roundtable/node/reader/internal/archive/inspect"
+	"roundtable/node/reader/internal/inspect"
 )
 
 type (

@@ -5,15 +5,15 @@ import (
 	"io"
 	"os"
 
-	"roundtable/node/reader/internal/child"
 	"roundtable/node/reader/internal/follow"
+	"roundtable/node/reader/internal/worker"
 )
 
 // Subcommand is the hidden subcommand that runs a reader for a manager.
 const Subcommand = "reader-worker"
 
 // Job configures the child process. It is an internal protocol and may change between releases.
-type Job = child.Job
+type Job = worker.Job
 
 // RunChild runs the child process. It reads one Job per line from stdin, writes one wire.Reader per line to stdout, and
 // logs to stderr, all as JSON. It shuts down cleanly when stdin closes or ctx ends.
@@ -21,9 +21,9 @@ func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) er
 	if os.Getenv("GOGC") == "" {
 		pacing, stop := context.WithCancel(ctx)
 		defer stop()
-		go child.PaceCollections(pacing)
+		go worker.PaceCollections(pacing)
 	}
-	return child.Run(ctx, stdin, stdout, stderr)
+	return worker.Run(ctx, stdin, stdout, stderr)
 }
 
 // Link returns the path that nodeos' dmlog appender must open. dir is Job.Dir.

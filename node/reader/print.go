@@ -4,7 +4,7 @@ import (
 	"io"
 	"iter"
 
-	"roundtable/node/reader/internal/archive/inspect"
+	"roundtable/node/reader/internal/inspect"
 )
 
 // BlockSummary describes a block in a file.

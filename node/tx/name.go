@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/antelope/chainname"
+	"roundtable/chain"
 )
 
 // Name is the name of an account, an action or a permission, as text.
@@ -15,7 +15,7 @@ var ErrName = errors.New("not a name: up to 12 of a-z, 1-5 and dots, no dot at t
 
 // Value returns the name's 64-bit encoding: 5 bits per character, most significant first.
 func (n Name) Value() (uint64, error) {
-	v, ok := chainname.Parse(string(n))
+	v, ok := chain.ParseName(string(n))
 	if !ok || n == "" || len(n) > 12 {
 		return 0, fmt.Errorf("%w: %.20q", ErrName, string(n))
 	}

@@ -3,7 +3,7 @@ package tx
 import (
 	"encoding/binary"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 // Packer appends values in the chain's binary form. An invalid name records an error, after which the data is

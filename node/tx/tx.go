@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
 )
 
 // Permission is an authority that an action claims: "bp@active".

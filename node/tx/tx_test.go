@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
 )
 
 // A transfer packed by cleos and signed by keosd with the development key, recorded on a real nodeos.

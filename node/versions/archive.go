@@ -14,8 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/inflate"
-	"roundtable/internal/lib/archives"
+	"roundtable/internal/inflate"
 )
 
 // entry is an archived file, folder or link.
@@ -78,7 +77,7 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 			if first {
 				return problem(ErrArchive, archiveHint, "the archive is empty")
 			}
-			return damagedArchive(archives.ReadTrailer(plain))
+			return damagedArchive(inflate.ReadTrailer(plain))
 		}
 		if err != nil && !errors.Is(err, tar.ErrInsecurePath) { // visit checks the names
 			return damagedArchive(err)

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // put writes an asset for a file:// source and returns the request for it.
@@ -111,7 +111,7 @@ func TestRealDeb(t *testing.T) {
 	}
 	for _, z := range []string{"gzip", "xz", "zstd", "none"} {
 		t.Run(z, func(t *testing.T) {
-			tools.NeedOption(t, z, "dpkg-deb")
+			kit.NeedToolOption(t, z, "dpkg-deb")
 			tree := t.TempDir()
 			write(t, filepath.Join(tree, "DEBIAN/control"), []byte("Package: nodeos\nVersion: 1.2.2\nArchitecture: all\nMaintainer: x <x@example.org>\nDescription: x\n"), 0o644)
 			write(t, filepath.Join(tree, "usr/bin/nodeos"), nodeos("v1.2.2"), 0o755)

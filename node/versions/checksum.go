@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/sumlist"
+	"roundtable/internal/textutil"
 )
 
 var sumRE = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
@@ -26,7 +26,7 @@ func parseSum(s string) (string, error) {
 // findSum finds a file's SHA-256 in a checksum file. A checksum without a name counts only if it is the only one. It
 // returns "" if the checksum is missing or ambiguous.
 func findSum(text, name string) string {
-	entries := sumlist.Parse(text)
+	entries := textutil.ParseChecksums(text)
 	if len(entries) == 1 && entries[0].File == "" {
 		return entries[0].Sum
 	}

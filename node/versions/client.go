@@ -6,10 +6,10 @@ import (
 	"os"
 	"strings"
 
-	"roundtable/download"
-	"roundtable/internal/lib/netaddr"
-	"roundtable/internal/lib/redact"
-	"roundtable/textfile"
+	"roundtable/internal/download"
+	"roundtable/internal/netutil"
+	"roundtable/internal/redact"
+	"roundtable/internal/textfile"
 )
 
 // client creates a download client, which the caller must close. The token is sent only to the source's origin.
@@ -25,7 +25,7 @@ func (h *Home) client(req Request) (*download.Client, error) {
 		}
 		if p.how != HowFile {
 			cfg.Origin = download.Origin(p.url)
-			if p.url.Scheme != "https" && !netaddr.IsLoopback(p.url.Hostname()) {
+			if p.url.Scheme != "https" && !netutil.IsLoopback(p.url.Hostname()) {
 				return nil, problem(ErrSource, "use https://, or remove the token",
 					"refusing to send the token to %s unencrypted: anyone could read it", cfg.Origin)
 			}

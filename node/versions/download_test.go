@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/download"
+	"roundtable/internal/download"
 )
 
 const assetPath = "/v1.2.2/nodeos-1.2.2_linux_amd64"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/lib/archives"
-	"roundtable/internal/lib/shortlist"
+	"roundtable/internal/inflate"
+	"roundtable/internal/textutil"
 )
 
 // versionFolder returns the folder whose run.toml describes the version, or "" if the archive has no such file. That is
@@ -47,7 +47,7 @@ func (t *tree) junkBeside(folder string) (names []string, err error) {
 	for _, name := range slices.Concat(t.files, t.links) {
 		switch {
 		case folder == "." || strings.HasPrefix(name, folder+"/"):
-		case archives.IsJunk(name) || t.seen[name] == entrySymlink:
+		case inflate.IsJunk(name) || t.seen[name] == entrySymlink:
 			names = append(names, name)
 		default:
 			return nil, problem(ErrArchive, "put the file into that folder, or run.toml at the top of the archive",
@@ -87,7 +87,7 @@ func (t *tree) binary(want string) (string, error) {
 		return all[0], nil
 	}
 	return "", problem(ErrNoBinary, "specify one of them by its path", "the archive has %d files called %s: %s",
-		len(all), want, shortlist.Join(all, 10))
+		len(all), want, textutil.ShortList(all, 10))
 }
 
 // sampleFiles lists the archive's first files, executables first.
@@ -102,5 +102,5 @@ func (t *tree) sampleFiles() string {
 		}
 		return 1
 	})
-	return shortlist.Join(list, 10)
+	return textutil.ShortList(list, 10)
 }

@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/download"
-	"roundtable/durable"
-	"roundtable/internal/lib/fsutil"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/download"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // File names in a home.

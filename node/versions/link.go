@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/durable"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
 )
 
 // Link installs an external folder as a version by symlinking versions/<tag> to it. It replaces neither the current

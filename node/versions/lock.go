@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
-	"roundtable/download"
-	"roundtable/durable"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/download"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
 )
 
 const lockPollInterval = 50 * time.Millisecond

@@ -8,9 +8,9 @@ import (
 	"path"
 	"strings"
 
-	"roundtable/download"
-	"roundtable/internal/lib/shortlist"
-	"roundtable/internal/lib/urlmask"
+	"roundtable/internal/download"
+	"roundtable/internal/redact"
+	"roundtable/internal/textutil"
 )
 
 // releaseAsset is a file of a release, as described by GitHub's API and compatible ones.
@@ -54,7 +54,7 @@ func (h *Home) release(
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
 		return Asset{}, nil, problem(ErrSource, sourceHint, "%s does not respond like a release API",
-			urlmask.Mask(api.String())).Because(err)
+			redact.URL(api.String())).Because(err)
 	}
 	var usable []releaseAsset
 	for _, a := range r.Assets {
@@ -106,7 +106,7 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 			chosen = a
 		}
 	}
-	list := shortlist.Join(names, 20)
+	list := textutil.ShortList(names, 20)
 	switch {
 	case len(assets) == 0:
 		return chosen, problem(ErrMissing, "check the release: its files may still be uploading", "the release has no assets")
@@ -114,7 +114,7 @@ func selectAsset(assets []releaseAsset, pattern string) (releaseAsset, error) {
 		return chosen, problem(ErrMissing, "select one with a pattern; it has: "+list, "no asset of the release matches %q", pattern)
 	case len(matches) > 1:
 		return chosen, problem(ErrSource, "select one of them with a narrower pattern",
-			"%d assets of the release match: %s", len(matches), shortlist.Join(matches, 20))
+			"%d assets of the release match: %s", len(matches), textutil.ShortList(matches, 20))
 	}
 	return chosen, nil
 }

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/hint"
-	"roundtable/internal/lib/tomlfile"
-	"roundtable/textfile"
+	"roundtable/internal/hint"
+	"roundtable/internal/textfile"
+	"roundtable/internal/tomlfile"
 )
 
 // runName is the file in a version's folder that defines what to run.

@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/download"
-	"roundtable/internal/lib/netfault"
-	"roundtable/internal/lib/urlmask"
-	"roundtable/textfile"
+	"roundtable/internal/download"
+	"roundtable/internal/netfault"
+	"roundtable/internal/redact"
+	"roundtable/internal/textfile"
 )
 
 // Origins of a version.
@@ -194,7 +194,7 @@ func (h *Home) publishedChecksum(
 ) (sum, by string, err error) {
 	var tried []string
 	for _, from := range h.checksumFiles(a, siblings, req) {
-		tried = append(tried, path.Base(urlmask.Mask(from.url.String())))
+		tried = append(tried, path.Base(redact.URL(from.url.String())))
 		text, err := fetchSmall(ctx, c, from.request())
 		if errors.Is(err, ErrMissing) && req.Checksums == "" {
 			continue

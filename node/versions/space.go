@@ -4,8 +4,8 @@ import (
 	"errors"
 	"math"
 
-	"roundtable/internal/lib/fsutil"
-	"roundtable/meter"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/textutil"
 )
 
 const (
@@ -35,4 +35,4 @@ func (h *Home) checkSpace(what string, need int64) error {
 	return nil
 }
 
-func formatSize(n uint64) string { return meter.FormatSize(int64(min(n, math.MaxInt64))) }
+func formatSize(n uint64) string { return textutil.FormatSize(int64(min(n, math.MaxInt64))) }

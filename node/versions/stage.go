@@ -13,9 +13,9 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"golang.org/x/sys/unix"
 
-	"roundtable/download"
-	"roundtable/durable"
-	"roundtable/internal/lib/hint"
+	"roundtable/internal/download"
+	"roundtable/internal/durable"
+	"roundtable/internal/hint"
 )
 
 // stagedName is the file in a version's folder that records its origin. Folders created by an operator have none,

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // TestFolder: an existing folder is used if its version matches.

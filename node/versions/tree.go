@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // Limits for names, in bytes.
@@ -271,7 +271,7 @@ func (t *tree) file(name string, e entry) (err error) {
 		n, err := e.body.Read(buffer)
 		t.total += int64(n)
 		if t.total > t.limits.unpacked || (t.total > t.limits.slack && t.total/t.limits.ratio > t.packed) {
-			return refuse("the archive of %s unpacks to more than %s: it looks like a decompression bomb", meter.FormatSize(t.packed), meter.FormatSize(t.total))
+			return refuse("the archive of %s unpacks to more than %s: it looks like a decompression bomb", textutil.FormatSize(t.packed), textutil.FormatSize(t.total))
 		}
 		if n > 0 {
 			t.report(t.total)

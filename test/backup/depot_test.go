@@ -17,17 +17,17 @@ import (
 	"roundtable/backup/store"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 // depot is a repository's location: a folder, or a bucket on an S3 server.
 type depot struct {
 	url    string
-	env    []string        // credentials for the test
-	file   string          // file with the members' credentials; "" for none
-	dir    string          // folder, if its objects are files
-	server *servers.Server // nil for a folder
+	env    []string           // credentials for the test
+	file   string             // file with the members' credentials; "" for none
+	dir    string             // folder, if its objects are files
+	server *fakes.StoreServer // nil for a folder
 }
 
 func inFolder(t *testing.T) *depot {
@@ -39,16 +39,16 @@ func inFolder(t *testing.T) *depot {
 // onServer is a repository on its own S3 server.
 func onServer(t *testing.T) *depot {
 	t.Helper()
-	s := servers.S3(t)
+	s := fakes.S3(t)
 	dir := filepath.Join(s.Dir, "backups")
 	box.Must(t, os.Mkdir(dir, 0o700))
-	d := &depot{url: at(s, "backups"), env: credentials(servers.RootKey, servers.RootSecret), file: filepath.Join(t.TempDir(), "s3.env"), dir: dir, server: s}
-	files.Write(t, d.file, strings.Join(d.env, "\n")+"\n")
+	d := &depot{url: at(s, "backups"), env: credentials(fakes.S3RootKey, fakes.S3RootSecret), file: filepath.Join(t.TempDir(), "s3.env"), dir: dir, server: s}
+	kit.WriteFile(t, d.file, strings.Join(d.env, "\n")+"\n")
 	return d
 }
 
 // at is the URL of a bucket.
-func at(s *servers.Server, bucket string) string { return "s3://" + bucket + "?endpoint=" + s.URL }
+func at(s *fakes.StoreServer, bucket string) string { return "s3://" + bucket + "?endpoint=" + s.URL }
 
 func credentials(key, secret string) []string {
 	return []string{"AWS_ACCESS_KEY_ID=" + key, "AWS_SECRET_ACCESS_KEY=" + secret}

@@ -22,8 +22,8 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 // key creates a file with an age identity.
@@ -32,12 +32,12 @@ func key(t *testing.T) string {
 	id, err := age.GenerateX25519Identity()
 	box.Must(t, err)
 	file := filepath.Join(t.TempDir(), "key")
-	files.Write(t, file, id.String()+"\n")
+	kit.WriteFile(t, file, id.String()+"\n")
 	return file
 }
 
 // skewed is a proxy that makes a server's clock appear ahead.
-func skewed(t *testing.T, s *servers.Server, by time.Duration) string {
+func skewed(t *testing.T, s *fakes.StoreServer, by time.Duration) string {
 	t.Helper()
 	to, err := url.Parse(s.URL)
 	box.Must(t, err)
@@ -63,7 +63,7 @@ func skewed(t *testing.T, s *servers.Server, by time.Duration) string {
 // server with another clock, a full disk, a read-only disk, a repository of another chain, a folder with other contents.
 // Each operation fails with a specific reason and a hint, no node is stopped for long, nothing is lost, and the next backup succeeds.
 func TestClearErrors(t *testing.T) {
-	servers.InstallS3()
+	fakes.InstallS3()
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("small disks are mounted by root")
@@ -74,27 +74,27 @@ func TestClearErrors(t *testing.T) {
 	section := func(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 	env := func(key, secret string) string {
 		file := filepath.Join(t.TempDir(), "env")
-		files.Write(t, file, strings.Join(credentials(key, secret), "\n")+"\n")
+		kit.WriteFile(t, file, strings.Join(credentials(key, secret), "\n")+"\n")
 		return fmt.Sprintf("env_file = %q", file)
 	}
-	reader := servers.User{Key: "reader", Secret: "reader-secret"}
-	s := servers.S3(t, reader)
+	reader := fakes.S3User{Key: "reader", Secret: "reader-secret"}
+	s := fakes.S3(t, reader)
 	box.Must(t, os.Mkdir(filepath.Join(s.Dir, "closed"), 0o700))
 	full, frozen, other := filepath.Join(dir, "full"), filepath.Join(dir, "frozen"), filepath.Join(dir, "other")
 	box.Mount(t, full, 256<<10)
 	box.Mount(t, frozen, 1<<20)
 	foreign := foreignRepository(t, filepath.Join(dir, "foreign"))
 	box.Must(t, os.MkdirAll(other, 0o700))
-	files.Write(t, filepath.Join(other, "diary.txt"), "Dear diary")
-	secret := fmt.Sprintf("url = %q", "file://"+files.Mkdir(t, dir, "secret"))
+	kit.WriteFile(t, filepath.Join(other, "diary.txt"), "Dear diary")
+	secret := fmt.Sprintf("url = %q", "file://"+kit.Mkdir(t, dir, "secret"))
 	for name, lines := range map[string]string{
 		"secret":      section(secret, fmt.Sprintf("encryption_key_file = %q", right)),
 		"wrong-key":   section(secret, fmt.Sprintf("encryption_key_file = %q", wrong)),
 		"no-key":      section(secret),
-		"credentials": section(fmt.Sprintf("url = %q", at(s, "closed")), env(servers.RootKey, "mistyped")),
+		"credentials": section(fmt.Sprintf("url = %q", at(s, "closed")), env(fakes.S3RootKey, "mistyped")),
 		"permission":  section(fmt.Sprintf("url = %q", at(s, "closed")), env(reader.Key, reader.Secret)),
-		"no-bucket":   section(fmt.Sprintf("url = %q", at(s, "not-there")), env(servers.RootKey, servers.RootSecret)),
-		"skewed":      section(fmt.Sprintf("url = %q", "s3://closed?endpoint="+skewed(t, s, 20*time.Minute)), env(servers.RootKey, servers.RootSecret)),
+		"no-bucket":   section(fmt.Sprintf("url = %q", at(s, "not-there")), env(fakes.S3RootKey, fakes.S3RootSecret)),
+		"skewed":      section(fmt.Sprintf("url = %q", "s3://closed?endpoint="+skewed(t, s, 20*time.Minute)), env(fakes.S3RootKey, fakes.S3RootSecret)),
 		"full":        section(fmt.Sprintf("url = %q", "file://"+full)),
 		"frozen":      section(fmt.Sprintf("url = %q", "file://"+frozen)),
 		"other":       section(fmt.Sprintf("url = %q", "file://"+other)),
@@ -146,7 +146,7 @@ func TestClearErrors(t *testing.T) {
 					t.Errorf("the reason does not say %q: %s", want, text)
 				}
 			}
-			for _, no := range []string{servers.RootSecret, reader.Secret, "mistyped-", "AGE-SECRET"} {
+			for _, no := range []string{fakes.S3RootSecret, reader.Secret, "mistyped-", "AGE-SECRET"} {
 				if strings.Contains(text, no) {
 					t.Errorf("the reason has a secret: %s", text)
 				}
@@ -171,9 +171,9 @@ func TestClearErrors(t *testing.T) {
 // foreignRepository creates a repository with a backup of another chain.
 func foreignRepository(t *testing.T, dir string) string {
 	t.Helper()
-	source := files.Mkdir(t, dir, "source")
-	files.Write(t, filepath.Join(source, "snapshot.bin"), "of another chain")
-	at := files.Mkdir(t, dir, "repository")
+	source := kit.Mkdir(t, dir, "source")
+	kit.WriteFile(t, filepath.Join(source, "snapshot.bin"), "of another chain")
+	at := kit.Mkdir(t, dir, "repository")
 	s, err := store.Open(t.Context(), "file://"+at, store.Options{})
 	box.Must(t, err)
 	defer func() { _ = s.Close() }()

@@ -15,11 +15,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/drill/stall"
 	"roundtable/fsm"
-	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
-	"roundtable/test/servers"
-	"roundtable/test/wan"
+	"roundtable/test/fakes"
 )
 
 // TestBackupOnASharedLine puts the holder and the store at one site, and the other members at another. A standby's
@@ -29,10 +28,10 @@ func TestBackupOnASharedLine(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can create networks")
 	}
-	servers.InstallS3()
+	fakes.InstallS3()
 	t.Parallel()
 	const size = 192 << 20 // more packs than transfers, so that the readback overlaps the upload
-	config := wan.Config{Rate: 50e6 / 8, RoundTrip: 40 * time.Millisecond, Buffer: time.Second, MTU: 1500}
+	config := fakes.LineConfig{Rate: 50e6 / 8, RoundTrip: 40 * time.Millisecond, Buffer: time.Second, MTU: 1500}
 
 	d := onServer(t)
 	b := layOut(t, drill.Options{Namespaces: true}, d)
@@ -47,8 +46,8 @@ func TestBackupOnASharedLine(t *testing.T) {
 	_, _ = rand.Read(noise)
 	box.Must(t, os.WriteFile(filepath.Join(standby.Home, "node/data/state/noise.bin"), noise, 0o600))
 	b.serveStoreAt(holder)
-	others := []*wan.Host{b.host(standby), b.host(b.standby(standby.ID))}
-	line, err := wan.Connect(t.Context(), config, others, []*wan.Host{b.host(holder)})
+	others := []*fakes.Host{b.host(standby), b.host(b.standby(standby.ID))}
+	line, err := fakes.ConnectHosts(t.Context(), config, others, []*fakes.Host{b.host(holder)})
 	box.Must(t, err)
 	defer func() { box.Must(t, line.Close()) }()
 
@@ -67,7 +66,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 	if failovers := b.Failovers(began); len(failovers) > 0 {
 		box.ErrorUnlessStalledAt(t, failovers, "got %d failovers, want none", len(failovers))
 	}
-	for name, s := range map[string]wan.Stats{"upload": line.Out.Stats(), "download": line.Back.Stats()} {
+	for name, s := range map[string]fakes.LineStats{"upload": line.Out.Stats(), "download": line.Back.Stats()} {
 		t.Logf("%s: %d bytes, %d dropped, a mean queue of %v", name, s.Bytes, s.Dropped, s.MeanQueue)
 		full := 0
 		for _, bytes := range s.PerSecond {
@@ -76,7 +75,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 			}
 		}
 		if full < s.Bytes/2 {
-			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(began)},
+			box.ErrorUnlessStalledAt(t, []stall.Period{box.Since(began)},
 				"%s: got %d bytes at over 80%% of the line's rate, want at least %d", name, full, s.Bytes/2)
 		}
 		if want := 100 * time.Millisecond; s.MeanQueue > want {
@@ -91,9 +90,9 @@ func storeAddress(m *drill.Member) netip.AddrPort {
 }
 
 // host returns the network namespace of a running member.
-func (b *sandbox) host(m *drill.Member) *wan.Host {
+func (b *sandbox) host(m *drill.Member) *fakes.Host {
 	b.T.Helper()
-	h, err := wan.HostOf(m.PID(), storeAddress(m).Addr())
+	h, err := fakes.HostOf(m.PID(), storeAddress(m).Addr())
 	box.Must(b.T, err)
 	b.T.Cleanup(func() { _ = h.Close() })
 	return h

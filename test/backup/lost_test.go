@@ -12,13 +12,13 @@ import (
 	"roundtable/fsm"
 	"roundtable/manager"
 	"roundtable/test/box"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 // TestLostCatalogue founds the cluster again with its existing nodes and an empty log. A single scan of the repository restores the
 // catalogue, and a member is restored from it.
 func TestLostCatalogue(t *testing.T) {
-	servers.InstallS3()
+	fakes.InstallS3()
 	t.Parallel()
 	d := onServer(t)
 	b := layOut(t, drill.Options{}, d).up()

@@ -11,7 +11,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -31,7 +31,7 @@ func TestANewMemberIsFilledFromADataBackup(t *testing.T) {
 		want = append(want, filepath.Join(folders.Retained, fmt.Sprintf("blocks-1-%d.log", setup.BlocksPerStride)))
 	}
 	for _, file := range want {
-		if found := findFiles(t, fresh.Home, filepath.Base(file)); len(found) != 1 || !files.Exists(t, file) {
+		if found := findFiles(t, fresh.Home, filepath.Base(file)); len(found) != 1 || !kit.Exists(t, file) {
 			t.Errorf("got %q, want only %s", found, file)
 		}
 	}
@@ -44,7 +44,7 @@ func TestANewMemberBeginsFromASnapshotFile(t *testing.T) {
 	b, fresh := withoutTheLastMember(t)
 	snapshot, _ := b.chainSnapshot(b.Members[0])
 	name := setup.SnapshotName("first.bin")
-	given := files.Write(t, filepath.Join(fresh.Home, name), snapshot)
+	given := kit.WriteFile(t, filepath.Join(fresh.Home, name), snapshot)
 	b.joinFrom(fresh, fmt.Sprintf("snapshot = %q", name))
 	first := firstOf(t, fresh)
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
 	"roundtable/test/box"
 	"roundtable/test/setup"
 )

@@ -10,8 +10,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/drill/stall"
 	"roundtable/fsm"
-	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 )
 
@@ -105,7 +105,7 @@ func TestPlans(t *testing.T) {
 		}
 		if out := b.planned("left-out"); out.Skipped != 1 || !strings.Contains(out.Why, "due at") {
 			// Too slow a restart misses the next due time too.
-			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(due)},
+			box.ErrorUnlessStalledAt(t, []stall.Period{box.Since(due)},
 				"what is to be left out fired %d times, and was skipped %d times: %s", out.Count, out.Skipped, out.Why)
 		}
 	})

@@ -17,8 +17,8 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/seed"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 // TestSeededKills makes backups of both kinds under a load of transactions and kills or freezes a process at a random moment of each: the
@@ -29,9 +29,9 @@ import (
 //
 // A run depends only on (seed, number). ROUNDTABLE_FULL=1 does 50 runs, ROUNDTABLE_RUNS sets the number, ROUNDTABLE_RUN selects a single one.
 func TestSeededKills(t *testing.T) {
-	servers.InstallS3()
+	fakes.InstallS3()
 	t.Parallel()
-	base := 6 + seed.Get(t) - seed.Default
+	base := 6 + kit.Seed(t) - kit.DefaultSeed
 	count, lanes := 6, 2
 	if os.Getenv("ROUNDTABLE_FULL") != "" {
 		count = 50

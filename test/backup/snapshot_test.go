@@ -22,7 +22,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -181,9 +181,9 @@ func TestRestoreSnapshot(t *testing.T) {
 	b.awaitFiles(m, "snapshots/local/"+name, 1)
 
 	own := filepath.Join(b.Dir, setup.SnapshotName("own.bin"))
-	files.Write(t, own, string(snapshot))
+	kit.WriteFile(t, own, string(snapshot))
 	b.restoreFrom(m, filepath.Base(own), 0, "done")
-	if got := files.Read(t, own); got != string(snapshot) {
+	if got := kit.ReadFile(t, own); got != string(snapshot) {
 		t.Errorf("the operator's file has changed: got %d bytes, want %d", len(got), len(snapshot))
 	}
 	b.AwaitHealthy()
@@ -282,7 +282,7 @@ func TestRestoreSnapshotToAnEmptyNode(t *testing.T) {
 		b.Stop(member)
 	}
 	file := filepath.Join(m.Home, "config.toml")
-	files.Write(t, file, regexp.MustCompile(`"--genesis-json", *"[^"]*",`).ReplaceAllString(files.Read(t, file), ""))
+	kit.WriteFile(t, file, regexp.MustCompile(`"--genesis-json", *"[^"]*",`).ReplaceAllString(kit.ReadFile(t, file), ""))
 	box.Must(t, errors.Join(box.DeleteData(m), b.StartMember(m)))
 	b.Eventually(endTime, "the manager's answer", func(ctx context.Context) error {
 		_, err := m.APIClient().Overview(ctx)

@@ -9,7 +9,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 // walk is an operation on a backup with its steps, each with the moments at which it can be held (control.Config.Hold): by the member at
@@ -82,7 +82,7 @@ func matrix(full bool) (cells []cell) {
 // the restart the operation ends, with a reason if it failed; everything the catalogue lists as done is readable; all nodes run and are in
 // sync; the next backup succeeds; and nothing was signed twice.
 func TestKillAtEveryStep(t *testing.T) {
-	servers.InstallS3()
+	fakes.InstallS3()
 	t.Parallel()
 	box.RunKillMatrix(t, 2, matrix, func(t *testing.T, i int) *sandbox {
 		d := inFolder(t)

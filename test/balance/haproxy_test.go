@@ -20,9 +20,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // interval is the time between two checks in docs/reference/health.md.
@@ -31,7 +31,7 @@ const interval = 500 * time.Millisecond
 // blocks are the examples for HAProxy in the documentation.
 func blocks(t *testing.T) (all []string) {
 	t.Helper()
-	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(files.Read(t, "../../docs/reference/health.md"), -1) {
+	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(kit.ReadFile(t, "../../docs/reference/health.md"), -1) {
 		all = append(all, b[1])
 	}
 	if len(all) != 2 {
@@ -96,9 +96,9 @@ func needHAProxy(t *testing.T) {
 type balancer struct {
 	socket string
 	mu     sync.Mutex
-	up     map[string][]string      // by section: the servers that are up
-	double map[string]time.Time     // since when there are two of them
-	worst  map[string]excuse.Period // the longest such time, not counting stalls
+	up     map[string][]string     // by section: the servers that are up
+	double map[string]time.Time    // since when there are two of them
+	worst  map[string]stall.Period // the longest such time, not counting stalls
 	err    error
 }
 
@@ -106,12 +106,12 @@ type balancer struct {
 func haproxy(t *testing.T, config, socket string) *balancer {
 	t.Helper()
 	file := filepath.Join(filepath.Dir(socket), "haproxy.cfg")
-	files.Write(t, file, config)
+	kit.WriteFile(t, file, config)
 	var said bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
 	cmd.Stdout, cmd.Stderr = &said, &said
 	box.Must(t, cmd.Start())
-	h := &balancer{socket: socket, double: map[string]time.Time{}, worst: map[string]excuse.Period{}}
+	h := &balancer{socket: socket, double: map[string]time.Time{}, worst: map[string]stall.Period{}}
 	ctx, stop := context.WithCancel(t.Context())
 	watched := make(chan struct{})
 	t.Cleanup(func() {

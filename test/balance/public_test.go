@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
 )
 
@@ -81,9 +81,9 @@ func TestPublic(t *testing.T) {
 		if !drained["haproxy "+m.ID] {
 			stopped := box.Since(began)
 			if at, ok := left[m.ID]; ok {
-				stopped = excuse.Period{From: at.Add(-2 * time.Second), To: at} // with the stop_delay
+				stopped = stall.Period{From: at.Add(-2 * time.Second), To: at} // with the stop_delay
 			}
-			box.ErrorUnlessStalledAt(t, []excuse.Period{stopped}, "%s was not drained before its node stopped: %v", m.ID, drained)
+			box.ErrorUnlessStalledAt(t, []stall.Period{stopped}, "%s was not drained before its node stopped: %v", m.ID, drained)
 		}
 		if drained["others "+m.ID] {
 			t.Errorf("%s was drained in the section that knows only up and down", m.ID)

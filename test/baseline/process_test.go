@@ -12,7 +12,6 @@ import (
 
 	"roundtable/drill"
 	"roundtable/drill/stall"
-	"roundtable/internal/feature/excuse"
 )
 
 // cluster is a sandbox of real processes.
@@ -166,18 +165,18 @@ func (c *cluster) signed(since uint64) (nodes map[string]int, doubles []drill.Do
 func (c *cluster) errorUnlessStalled(since time.Time, format string, args ...any) {
 	c.t.Helper()
 	now := time.Now()
-	r := excuse.Event(excuse.Period{From: since, To: now}, excuse.Period{From: c.began, To: now}, c.stalls())
+	r := stall.Event(stall.Period{From: since, To: now}, stall.Period{From: c.began, To: now}, c.stalls())
 	c.report(r, format, args...)
 }
 
-func (c *cluster) stalls() []excuse.Stall { return excuse.Stalls(c.machine.Since(time.Time{})) }
+func (c *cluster) stalls() []stall.Stall { return c.machine.Since(time.Time{}) }
 
 // report logs an excused result, and fails the test on one that has not passed.
-func (c *cluster) report(r excuse.Result, format string, args ...any) {
+func (c *cluster) report(r stall.Result, format string, args ...any) {
 	c.t.Helper()
 	if !r.Verdict.Passed() {
 		c.t.Errorf("%v: %s", r, fmt.Sprintf(format, args...))
-	} else if r.Verdict == excuse.Excused {
+	} else if r.Verdict == stall.Excused {
 		c.t.Logf("%v: %s", r, fmt.Sprintf(format, args...))
 	}
 }
@@ -213,7 +212,7 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 		c.blocks(to, 4)
 		_, doubles := c.signed(c.first)
 		for _, d := range doubles { // a baseline has no fence, so a stall makes it sign twice
-			r := excuse.Slots([]uint64{d.Slot}, 0, excuse.Range(c.first, drill.SlotNow()), c.stalls())
+			r := stall.Slots([]uint64{d.Slot}, 0, stall.Range(c.first, drill.SlotNow()), c.stalls())
 			c.report(r, "the handoff signed twice: %v", d)
 		}
 
@@ -238,7 +237,7 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 		if r.SlotsDue < 10 {
 			t.Errorf("only %d slots were due", r.SlotsDue)
 		}
-		missed := excuse.Slots(r.MissedSlots, r.SlotsDue/2, excuse.Range(c.first, drill.SlotNow()), c.stalls())
+		missed := stall.Slots(r.MissedSlots, r.SlotsDue/2, stall.Range(c.first, drill.SlotNow()), c.stalls())
 		c.report(missed, "%d of %d slots were missed", len(r.MissedSlots), r.SlotsDue)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/feature/keeper"
-	"roundtable/test/files"
+	"roundtable/node/keeper"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -49,7 +49,7 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 	b := &Box{Sandbox: s, T: t, custom: custom, hasNamespaces: o.Namespaces}
 	began := time.Now()
 	WatchStalls(t)
-	key := strings.TrimSpace(files.Read(t, b.KeyFile()))
+	key := strings.TrimSpace(kit.ReadFile(t, b.KeyFile()))
 	t.Cleanup(func() {
 		if err := b.Kill(); err != nil {
 			t.Error(err)

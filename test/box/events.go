@@ -11,8 +11,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/feature/excuse"
-	"roundtable/test/files"
+	"roundtable/drill/stall"
+	"roundtable/test/kit"
 )
 
 // The functions of this file find out when something happened, for ErrorUnlessStalledAt.
@@ -31,7 +31,7 @@ func ParseTime(t testing.TB, text string) time.Time {
 }
 
 // PeriodOf returns the period from an operation's start to its end, or until now if it is running.
-func PeriodOf(t testing.TB, o wire.Operation) excuse.Period {
+func PeriodOf(t testing.TB, o wire.Operation) stall.Period {
 	t.Helper()
 	p := Since(ParseTime(t, o.Started))
 	if o.Ended != "" {
@@ -42,7 +42,7 @@ func PeriodOf(t testing.TB, o wire.Operation) excuse.Period {
 
 // Failovers returns when the lease has moved without a handoff since the given time, oldest first. It reads the most
 // recent history that a running member has.
-func (b *Box) Failovers(since time.Time) []excuse.Period {
+func (b *Box) Failovers(since time.Time) []stall.Period {
 	b.T.Helper()
 	var newest []wire.Event
 	var failures error
@@ -64,7 +64,7 @@ func (b *Box) Failovers(since time.Time) []excuse.Period {
 
 // FailoversIn is Failovers for a history, which is newest first. A failover begins when the holder releases the lease,
 // or else when the lease is granted to its successor.
-func FailoversIn(t testing.TB, history []wire.Event, since time.Time) (failovers []excuse.Period) {
+func FailoversIn(t testing.TB, history []wire.Event, since time.Time) (failovers []stall.Period) {
 	t.Helper()
 	released := false
 	for _, e := range slices.Backward(history) {
@@ -73,7 +73,7 @@ func FailoversIn(t testing.TB, history []wire.Event, since time.Time) (failovers
 		}
 		if at := ParseTime(t, e.At); !at.Before(since) {
 			if !released {
-				failovers = append(failovers, excuse.At(at))
+				failovers = append(failovers, stall.At(at))
 			}
 			released = e.Kind == "lease.released"
 		}
@@ -83,22 +83,22 @@ func FailoversIn(t testing.TB, history []wire.Event, since time.Time) (failovers
 
 // Logged returns when the managers have logged lines that match a pattern since the given time, oldest first. The logs
 // must have the text format.
-func (b *Box) Logged(since time.Time, pattern string) (events []excuse.Period) {
+func (b *Box) Logged(since time.Time, pattern string) (events []stall.Period) {
 	b.T.Helper()
 	line := regexp.MustCompile(`(?m)^time=(\S+) .*(?:` + pattern + `)`)
 	for _, m := range b.Members {
-		for _, match := range line.FindAllStringSubmatch(files.Read(b.T, filepath.Join(m.Home, "manager.log")), -1) {
+		for _, match := range line.FindAllStringSubmatch(kit.ReadFile(b.T, filepath.Join(m.Home, "manager.log")), -1) {
 			if at := ParseTime(b.T, match[1]); !at.Before(since) {
-				events = append(events, excuse.At(at))
+				events = append(events, stall.At(at))
 			}
 		}
 	}
-	slices.SortFunc(events, func(a, b excuse.Period) int { return a.From.Compare(b.From) })
+	slices.SortFunc(events, func(a, b stall.Period) int { return a.From.Compare(b.From) })
 	return events
 }
 
 // MissedSlots returns when the slots were due that a cluster has counted as missed.
-func MissedSlots(round wire.Round) (missed []excuse.Period) {
+func MissedSlots(round wire.Round) (missed []stall.Period) {
 	windows := slices.Clone(round.Windows)
 	if round.Current != nil {
 		windows = append(windows, *round.Current)
@@ -106,11 +106,11 @@ func MissedSlots(round wire.Round) (missed []excuse.Period) {
 	for _, w := range windows {
 		first := uint64(w.First)
 		if w.Missed > 0 && !strings.Contains(w.Slots, "m") { // only the count is known
-			missed = append(missed, excuse.Period{From: slotTime(first), To: slotTime(first + chain.WindowSlots)})
+			missed = append(missed, stall.Period{From: slotTime(first), To: slotTime(first + chain.WindowSlots)})
 		}
 		for i, state := range w.Slots {
 			if slot := first + uint64(i); state == 'm' {
-				missed = append(missed, excuse.Period{From: slotTime(slot), To: slotTime(slot + 1)})
+				missed = append(missed, stall.Period{From: slotTime(slot), To: slotTime(slot + 1)})
 			}
 		}
 	}
@@ -121,7 +121,7 @@ var onlyMissed = regexp.MustCompile(`^[!i] +\d+ of the last \d+ slots were misse
 
 // CheckNoAlerts returns an error while the output of `roundtable status` has an alert. The one for missed slots lasts
 // longer than a test, so it is judged at once: missed returns when those slots were due.
-func CheckNoAlerts(t testing.TB, status string, missed func() []excuse.Period) error {
+func CheckNoAlerts(t testing.TB, status string, missed func() []stall.Period) error {
 	t.Helper()
 	if alert := onlyMissed.FindString(status); alert != "" {
 		ErrorUnlessStalledAt(t, missed(), "status shows %q", alert)

@@ -13,13 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/drill"
-	"roundtable/test/loopback"
+	"roundtable/test/kit"
 )
 
 // FreeAddress returns a free address on 127.0.0.1 that is reserved for this process.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
-	return loopback.Localhost(t)
+	return kit.Localhost(t)
 }
 
 // Grep finds the files below a folder that contain the text, ignoring the nodes' sparse database files. The folder may

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/test/sample"
+	"roundtable/test/kit"
 )
 
 // The processes that a test can kill with SIGKILL during an operation.
@@ -44,7 +44,7 @@ func RunKillMatrix[C fmt.Stringer, B interface {
 ) {
 	only := os.Getenv("ROUNDTABLE_CELL")
 	list := slices.DeleteFunc(cells(os.Getenv("ROUNDTABLE_FULL") != "" || only != ""), func(c C) bool { return !strings.Contains(c.String(), only) })
-	list = sample.Of(t, "kills", list)
+	list = kit.Sample(t, "kills", list)
 	for i := range min(boxes, len(list)) {
 		t.Run(fmt.Sprintf("sandbox%d", i+1), func(t *testing.T) {
 			t.Parallel()

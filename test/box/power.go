@@ -10,29 +10,29 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
-	"roundtable/test/disk"
-	"roundtable/test/files"
+	"roundtable/internal/proc"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
-// Power cuts the power of a box's hosts. Where test/disk cannot work, a cut only kills, and the page cache survives.
+// Power cuts the power of a box's hosts. Where test/fakes cannot work, a cut only kills, and the page cache survives.
 type Power struct {
 	box   *Box
-	disks map[string]*disk.Disk // by folder
+	disks map[string]*fakes.Disk // by folder
 }
 
 // NewPower moves each home to a disk of its own. Call it before the first start. The logs and the ledgers stay outside,
 // so that a cut hides no evidence.
 func NewPower(b *Box) *Power {
 	b.T.Helper()
-	p := &Power{box: b, disks: map[string]*disk.Disk{}}
-	if err := disk.Check(); err != nil {
+	p := &Power{box: b, disks: map[string]*fakes.Disk{}}
+	if err := fakes.CheckDisks(); err != nil {
 		b.T.Logf("power cuts keep the page cache: %v", err)
 		return p
 	}
 	for _, m := range b.Managers() {
 		for _, name := range []string{"manager.log", "ledger.jsonl"} {
-			outside := files.Write(b.T, m.Home+"."+name, "")
+			outside := kit.WriteFile(b.T, m.Home+"."+name, "")
 			Must(b.T, os.Symlink(outside, filepath.Join(m.Home, name)))
 		}
 		p.AddDisk(m.Home)
@@ -44,7 +44,7 @@ func NewPower(b *Box) *Power {
 func (p *Power) AddDisk(dir string) {
 	t := p.box.T
 	t.Helper()
-	p.disks[dir] = disk.Mount(t, dir)
+	p.disks[dir] = fakes.MountDisk(t, dir)
 	t.Cleanup(func() { Must(t, p.box.Kill()) }) // before the disk is removed
 }
 
@@ -60,7 +60,7 @@ func (p *Power) Sync() {
 // commands are the ids of further processes on those hosts.
 func (p *Power) Cut(members []*drill.Member, commands ...int) {
 	p.box.T.Helper()
-	var disks []*disk.Disk
+	var disks []*fakes.Disk
 	for _, m := range members {
 		if d, ok := p.disks[m.Home]; ok {
 			disks = append(disks, d)
@@ -72,14 +72,14 @@ func (p *Power) Cut(members []*drill.Member, commands ...int) {
 // CutAll is Cut for all hosts and all disks.
 func (p *Power) CutAll() {
 	p.box.T.Helper()
-	var disks []*disk.Disk
+	var disks []*fakes.Disk
 	for _, d := range p.disks {
 		disks = append(disks, d)
 	}
 	p.cut(p.box.Managers(), nil, disks)
 }
 
-func (p *Power) cut(members []*drill.Member, commands []int, disks []*disk.Disk) {
+func (p *Power) cut(members []*drill.Member, commands []int, disks []*fakes.Disk) {
 	t := p.box.T
 	t.Helper()
 	running := slices.DeleteFunc(slices.Clone(members), func(m *drill.Member) bool { return !m.Running() })

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
-	"roundtable/test/servers"
+	"roundtable/internal/proc"
+	"roundtable/test/fakes"
 	"roundtable/test/setup"
 )
 
@@ -39,13 +39,13 @@ func newCustomSetup(t *testing.T, o *drill.Options) *customSetup {
 		return nil
 	}
 	c := &customSetup{t: t, proxyAddress: FreeAddress(t), started: map[*drill.Member]bool{}}
-	c.proxy = setup.NewProxy(t, servers.S3In(t, o.Dir).URL)
+	c.proxy = setup.NewProxy(t, fakes.S3In(t, o.Dir).URL)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", c.proxyAddress)
 	Must(t, err)
 	c.proxy.Serve(listener)
 	authority := setup.Save(t, filepath.Join(o.Dir, "store-ca.pem"), c.proxy.Certificate)
 	c.credentials = fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\nSSL_CERT_FILE=%s\n",
-		servers.RootKey, servers.RootSecret, authority)
+		fakes.S3RootKey, fakes.S3RootSecret, authority)
 	o.Env = append(c.environment(), o.Env...)
 	return c
 }

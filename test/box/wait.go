@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/feature/excuse"
-	"roundtable/test/poll"
+	"roundtable/drill/stall"
+	"roundtable/internal/clock"
+	"roundtable/test/kit"
 )
 
 // Must ends the test if there is an error.
@@ -47,7 +47,7 @@ func Await(
 		}
 	}()
 	var last error
-	err := poll.Loop(ctx, 100*time.Millisecond, 500*time.Millisecond, func() error {
+	err := kit.Poll(ctx, 100*time.Millisecond, 500*time.Millisecond, func() error {
 		if err := f(ctx); err == nil || ctx.Err() == nil || last == nil { // the timeout's own error would hide the cause
 			last = err
 		}
@@ -56,7 +56,7 @@ func Await(
 	took := time.Since(since)
 	if _, stalls := runningTime(Since(since)); err == nil && took > d && len(stalls) > 0 {
 		failure := fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d)
-		logExcuse(t, excuse.At(since), failure, stalls)
+		logExcuse(t, stall.At(since), failure, stalls)
 	}
 	return took, err
 }

@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"roundtable/test/sample"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -39,7 +38,7 @@ func chooseSample(rec *record, steps []plannedStep, now time.Time) int {
 // casesOf returns the run's cases, unless the step has failed with others: new cases could hide that failure.
 func (f *fullRun) casesOf(p plannedStep) cases {
 	c := cases{Sample: f.sample, Seed: f.sample * seedsPerSample, Whole: f.whole || p.oneIn == 0}
-	if given, err := strconv.Atoi(os.Getenv(seed.Variable)); err == nil {
+	if given, err := strconv.Atoi(os.Getenv(kit.SeedVariable)); err == nil {
 		c.Seed = given
 	}
 	if p.setups {
@@ -79,16 +78,16 @@ func (f *fullRun) applyCases(p plannedStep, c cases) plannedStep {
 		f.suites[p.suite].hasCustomSetup = true
 	}
 	if p.seeded {
-		p.env = append(p.env, fmt.Sprint("RAPID_SEED=", c.Seed), fmt.Sprint(seed.Variable, "=", c.Seed))
+		p.env = append(p.env, fmt.Sprint("RAPID_SEED=", c.Seed), fmt.Sprint(kit.SeedVariable, "=", c.Seed))
 		if p.exact {
 			p.env = append(p.env, fmt.Sprintf("ROUNDTABLE_SEEDS=%d-%d", c.Seed, c.Seed+199))
 		}
 	}
 	switch all := p.all(); {
 	case c.Whole:
-		p.env = append(p.env, sample.Variable+"=")
+		p.env = append(p.env, kit.SampleVariable+"=")
 	case p.byTest:
-		picked := sample.Pick(all, c.Sample, p.oneIn)
+		picked := kit.PickSample(all, c.Sample, p.oneIn)
 		// What is failing or unfinished stays in the sample, even if new tests have shifted it.
 		p = p.only(slices.DeleteFunc(slices.Clone(all), func(t test) bool {
 			e := f.record.get(p.key(t))
@@ -96,7 +95,7 @@ func (f *fullRun) applyCases(p plannedStep, c cases) plannedStep {
 		}))
 		f.suites[p.suite].addSample(fmt.Sprintf("%d of %d tests (%s)", len(p.all()), len(all), cmp.Or(p.variant, "plain")))
 	default:
-		p.env = append(p.env, fmt.Sprintf("%s=%d/%d", sample.Variable, c.Sample, p.oneIn))
+		p.env = append(p.env, fmt.Sprintf("%s=%d/%d", kit.SampleVariable, c.Sample, p.oneIn))
 		f.suites[p.suite].addSample(fmt.Sprintf("1 case in %d", p.oneIn))
 	}
 	return p

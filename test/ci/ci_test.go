@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestEveryTestHasOnePlace(t *testing.T) {
@@ -72,7 +72,7 @@ func TestEveryPackageThatTakesASeedGetsFreshOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 		imports := slices.Concat(found.TestImports, found.XTestImports)
-		want := slices.Contains(imports, "pgregory.net/rapid") || slices.Contains(imports, "roundtable/test/seed")
+		want := slices.Contains(imports, "pgregory.net/rapid") || slices.Contains(imports, "roundtable/test/kit")
 		if got := (selection{packages: seededPackages}).hasPackage(pkg); got != want {
 			t.Errorf("seededPackages has %s: got %v, want %v", pkg, got, want)
 		}
@@ -96,7 +96,7 @@ func TestCIRunsEverySuiteOfTheFastTier(t *testing.T) {
 }
 
 func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
-	workflow := files.Read(t, "../../.github/workflows/nightly.yml")
+	workflow := kit.ReadFile(t, "../../.github/workflows/nightly.yml")
 	for _, name := range names(fullTier) {
 		if !strings.Contains(workflow, " - "+name+"\n") {
 			t.Errorf("nightly.yml lacks the suite %s", name)
@@ -106,13 +106,13 @@ func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
 
 // make reads NODEOS as the path of a program.
 func TestTheNightlyWorkflowLeavesNODEOSToMake(t *testing.T) {
-	if workflow := files.Read(t, "../../.github/workflows/nightly.yml"); strings.Contains(workflow, `"NODEOS=`) {
+	if workflow := kit.ReadFile(t, "../../.github/workflows/nightly.yml"); strings.Contains(workflow, `"NODEOS=`) {
 		t.Error("nightly.yml exports NODEOS, want another name for its flags")
 	}
 }
 
 func TestTheReleaseWorkflowRequiresTheSuiteRealAndAMaintainer(t *testing.T) {
-	workflow := files.Read(t, "../../.github/workflows/release.yml")
+	workflow := kit.ReadFile(t, "../../.github/workflows/release.yml")
 	for _, want := range []string{
 		".ci/get-nodeos", ".ci/full real --nodeos", "needs: [maintainer, fast, real]", "${MAINTAINER:?",
 	} {

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/fsutil"
 )
 
 // testBinaries is the folder of the compiled cluster tests.

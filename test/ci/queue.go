@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // job is a test in its own process.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
 )
 
 const (

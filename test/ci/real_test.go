@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestTheSuiteRealNeedsANodeos(t *testing.T) {
@@ -23,14 +23,14 @@ func TestTheSuiteRealNeedsANodeos(t *testing.T) {
 
 func TestEachNodeosHasItsOwnResults(t *testing.T) {
 	programs := []string{
-		files.WriteMode(t, t.TempDir()+"/nodeos", "old", 0o755), files.WriteMode(t, t.TempDir()+"/nodeos", "new", 0o755),
+		kit.WriteFileMode(t, t.TempDir()+"/nodeos", "old", 0o755), kit.WriteFileMode(t, t.TempDir()+"/nodeos", "new", 0o755),
 	}
 	steps := []plannedStep{{suite: realSuite}}
 	before := forEachNodeos(steps, programs)
 	if len(before) != 2 || before[0].key(test{}) == before[1].key(test{}) {
 		t.Fatalf("got %+v, want two steps with different keys", before)
 	}
-	files.WriteMode(t, programs[1], "newer", 0o755)
+	kit.WriteFileMode(t, programs[1], "newer", 0o755)
 	if got := forEachNodeos(steps, programs)[0].env; slices.Equal(got, before[0].env) {
 		t.Errorf("got the inputs %q again, want others after the upgrade's target was replaced", got)
 	}

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"roundtable/internal/feature/excuse"
-	"roundtable/test/sample"
+	"roundtable/drill/stall"
+	"roundtable/test/kit"
 )
 
 //go:embed skips.txt
@@ -129,8 +129,8 @@ func (s *summary) writeSlowest(w io.Writer) {
 func (s *summary) writeSamples(w io.Writer) {
 	for _, r := range s.results {
 		for _, line := range r.output {
-			if _, text, ok := strings.Cut(line, sample.LogPrefix); ok {
-				fmt.Fprintf(w, "%s%s: %s", sample.LogPrefix, r.test, text)
+			if _, text, ok := strings.Cut(line, kit.SampleLogPrefix); ok {
+				fmt.Fprintf(w, "%s%s: %s", kit.SampleLogPrefix, r.test, text)
 			}
 		}
 	}
@@ -140,9 +140,9 @@ func (s *summary) writeExcuses(w io.Writer) {
 	excuses, tests := 0, map[test]bool{}
 	for _, r := range s.results {
 		for _, line := range r.output {
-			if _, text, ok := strings.Cut(line, excuse.LogPrefix); ok {
+			if _, text, ok := strings.Cut(line, stall.LogPrefix); ok {
 				excuses, tests[r.test] = excuses+1, true
-				fmt.Fprintf(w, "%s%s: %s\n", excuse.LogPrefix, r.test, shorten(strings.TrimSpace(text)))
+				fmt.Fprintf(w, "%s%s: %s\n", stall.LogPrefix, r.test, shorten(strings.TrimSpace(text)))
 			}
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/feature/alert"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // advice is an alert that the operator has seen.
@@ -55,7 +55,7 @@ func (a advice) sources() []string {
 func (a advice) section(link string) string {
 	page, anchor, _ := strings.Cut(link, "#")
 	heading := `(?im)^#+ .*` + strings.ReplaceAll(anchor, "-", `\W+`) + `\W*$(?s:.*?)(^## |\z)`
-	return regexp.MustCompile(heading).FindString(files.Read(a.c.T, "../../docs/"+page))
+	return regexp.MustCompile(heading).FindString(kit.ReadFile(a.c.T, "../../docs/"+page))
 }
 
 // says requires that the advice matches a pattern, and returns the match of its last group.

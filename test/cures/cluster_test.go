@@ -16,7 +16,7 @@ import (
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -120,7 +120,7 @@ func (c *cluster) put(path, text string) string {
 	case name != "space" && !strings.HasSuffix(name, ".sh"): // the stand-in or a shell reads those
 		text = setup.AsSaved(path, text)
 	}
-	c.must(os.Rename(files.WriteMode(c.T, filepath.Join(filepath.Dir(path), ".new"), text, mode), path))
+	c.must(os.Rename(kit.WriteFileMode(c.T, filepath.Join(filepath.Dir(path), ".new"), text, mode), path))
 	return path
 }
 
@@ -237,7 +237,7 @@ func (c *cluster) snapshotOf(m *drill.Member) string {
 	_, body, err := box.HTTP(c.T.Context(), "POST", m.NodeHTTP()+"/v1/producer/create_snapshot")
 	c.must(err)
 	made := regexp.MustCompile(`/[^"]*\.bin`).FindString(body)
-	path := filepath.Join(files.Mkdir(c.T, c.Dir, "from-"+filepath.Base(made)), setup.SnapshotName(filepath.Base(made)))
+	path := filepath.Join(kit.Mkdir(c.T, c.Dir, "from-"+filepath.Base(made)), setup.SnapshotName(filepath.Base(made)))
 	c.must(os.Rename(made, path))
 	return path
 }

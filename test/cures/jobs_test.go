@@ -5,14 +5,14 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // upWithOwnJobs starts a cluster in which each member has a jobs folder of its own.
 func (c *cluster) upWithOwnJobs() {
 	for _, m := range c.Members {
 		c.must(os.RemoveAll(m.JobsDir()))
-		files.Mkdir(c.T, m.JobsDir())
+		kit.Mkdir(c.T, m.JobsDir())
 	}
 	c.up()
 }

@@ -7,8 +7,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/drill"
-	"roundtable/test/files"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -19,7 +18,7 @@ func liveBackups(c *cluster) {
 	c.awaitDeadline(33 * time.Minute)
 	c.awaitOutput("roundtable history", "the hook failed") // the alert may be gone: a sweep drops a failed first backup
 	c.set("backup.pre_hook", "", "backup.post_hook", quote(c.script("post", "touch "+in(c.last, "after"))),
-		"backup.repositories.other.url", quote("file://"+files.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
+		"backup.repositories.other.url", quote("file://"+kit.Mkdir(c.T, c.Dir, "other")), "backup.repository", `"other"`)
 	c.run(backUp + " && ls after " + c.Dir + "/other/*")
 	c.set("backup.volume_driver", quote(c.script("driver", "echo no-such-volume >&2; exit 1")))
 	const backUpData = "roundtable backup create --kind data --queue 1m --wait"
@@ -47,7 +46,7 @@ func liveRestores(c *cluster) {
 exec `+built+`/simnodeos "$@"`)))
 	c.up()
 	c.run(backUp)
-	c.set("backup.scratch", quote(files.Mkdir(c.T, c.Dir, "elsewhere")), "backup.trial_limit", `"2s"`)
+	c.set("backup.scratch", quote(kit.Mkdir(c.T, c.Dir, "elsewhere")), "backup.trial_limit", `"2s"`)
 	c.expect("roundtable backup verify latest --trial --queue 1m --wait", "did not start within 2s")
 	const oldStates = "find . -path '*aside*' -name shared_memory.bin | wc -l"
 	c.run("roundtable backup restore latest --member m2 --queue 1m --yes --wait")
@@ -73,7 +72,7 @@ func liveRepository(c *cluster) {
 	c.credentials("s3.env", "SECONDKEY")
 	c.expect(backUp+"; cat received", "Credential=SECONDKEY")
 
-	url := "file://" + files.Mkdir(c.T, c.Dir, "encrypted")
+	url := "file://" + kit.Mkdir(c.T, c.Dir, "encrypted")
 	c.run("roundtable backup keygen own.key")
 	offline := regexp.MustCompile(`age1\w+`).FindString(c.run("roundtable backup keygen offline.key && cat offline.key"))
 	c.set(repository+".url", quote(url), repository+".env_file", "", repository+".encryption_key_file", `"own.key"`,
@@ -105,9 +104,9 @@ func liveRetention(c *cluster) {
 		"keep_bytes": `"1KiB"`,
 	} {
 		c.run(backUp)
-		poll.Equal(c.T, patience, "backups without a rule", done, 2)
+		kit.AwaitEqual(c.T, patience, "backups without a rule", done, 2)
 		setOnAll(key, value)
-		poll.Equal(c.T, patience, "backups with "+key, done, 1)
+		kit.AwaitEqual(c.T, patience, "backups with "+key, done, 1)
 		setOnAll(key, "")
 	}
 }

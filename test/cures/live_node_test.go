@@ -12,10 +12,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 func liveMember(c *cluster) {
@@ -23,7 +22,7 @@ func liveMember(c *cluster) {
 	c.set("manager.priority", "7", "manager.nofailover", "true", "manager.log_level", `"debug"`)
 	c.awaitMember(c.last, "has its settings", func(m wire.Member) bool { return m.Priority == 7 && m.NoFailover })
 	c.awaitLog("level=DEBUG")
-	c.set(repository+".url", quote("file://"+files.Mkdir(c.T, c.Dir, "own")))
+	c.set(repository+".url", quote("file://"+kit.Mkdir(c.T, c.Dir, "own")))
 	differ := c.alert("settings_differ")
 	c.set("manager.own_settings", `["backups"]`)
 	differ.ends()
@@ -70,7 +69,7 @@ func liveSnapshots(c *cluster) {
 	c.set("node.snapshot_every", `"1m"`, "node.snapshot_accept_downtime", "true", "node.snapshot_keep", "1")
 	last := ""
 	for range 2 {
-		last = poll.Value(c.T, 3*patience, "one new snapshot", func() string { return c.run(list) },
+		last = kit.AwaitValue(c.T, 3*patience, "one new snapshot", func() string { return c.run(list) },
 			func(now string) bool { return now != last && len(strings.Fields(now)) == 1 })
 	}
 }

@@ -11,8 +11,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/sample"
+	"roundtable/test/kit"
 )
 
 // A liveRow changes keys of a running manager with set, and sees the effect of each.
@@ -65,8 +64,8 @@ var liveElsewhere = map[string]string{
 	"reader.stop_block":       "reader/hold_test.go:TestTheNodeIsHeld",
 	"reader.max_backlog":      "reader/hold_test.go:TestTheNodeIsHeld",
 	"reader.max_replay":       "reader/hold_test.go:TestAGapIsFilledByAReplay",
-	"reader.prune_one_blocks": "../manager/internal/reading/child_test.go:TestTheChildFollowsTheClusterAndTheConfiguration",
-	"backup.parallel":         "../manager/nodebackup/repositories_test.go:TestParallelIsLive",
+	"reader.prune_one_blocks": "../manager/reading/child_test.go:TestTheChildFollowsTheClusterAndTheConfiguration",
+	"backup.parallel":         "../backup/runner/repositories_test.go:TestParallelIsLive",
 }
 
 func (r liveRow) names() (names []string) {
@@ -80,7 +79,7 @@ func (r liveRow) names() (names []string) {
 func TestEveryLiveKeyHasARow(t *testing.T) {
 	var live, listed []string
 	var section string
-	for line := range strings.Lines(files.Read(t, "../../docs/reference/config.md")) {
+	for line := range strings.Lines(kit.ReadFile(t, "../../docs/reference/config.md")) {
 		if strings.HasPrefix(line, "#") {
 			section = strings.Replace(strings.Trim(line, "# []\n"), "NAME", "default", 1)
 		}
@@ -102,7 +101,7 @@ func TestEveryLiveKeyHasARow(t *testing.T) {
 
 func TestLiveKeys(t *testing.T) {
 	t.Parallel()
-	for _, name := range sample.Of(t, "rows", slices.Sorted(maps.Keys(liveTable))) {
+	for _, name := range kit.Sample(t, "rows", slices.Sorted(maps.Keys(liveTable))) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, liveTable[name].shape)
@@ -119,7 +118,7 @@ func TestLiveKeys(t *testing.T) {
 // set is write on the operator's host. It returns once the running manager has read the file.
 func (c *cluster) set(pairs ...string) {
 	c.T.Helper()
-	logged := len(files.Read(c.T, in(c.here, "manager.log")))
+	logged := len(kit.ReadFile(c.T, in(c.here, "manager.log")))
 	c.write(c.here, pairs...)
 	c.awaitOutput(fmt.Sprintf("tail -c +%d manager.log | grep configuration", logged), `"configuration changed"`)
 	for pair := range slices.Chunk(pairs, 2) {

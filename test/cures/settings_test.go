@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/chain/k1"
+	"roundtable/internal/security"
 	"roundtable/node"
-	"roundtable/node/k1"
-	"roundtable/security"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -97,7 +97,7 @@ func differentAccounts(c *cluster) {
 
 func aBrokenKeyFile(c *cluster) {
 	c.up()
-	key := files.Read(c.T, c.KeyFile())
+	key := kit.ReadFile(c.T, c.KeyFile())
 	c.put(c.KeyFile(), "no key\n")
 	a := c.alert("key_file_problem")
 	c.put(a.says(`/\S+\.key`), key)
@@ -111,7 +111,7 @@ func aBrokenActivationKey(c *cluster) {
 	c.write(c.last, "finalizer.key_file", quote(c.put(in(c.last, "switch.key"), other.Export())))
 	c.up()
 	a := c.alert("finalizer_setup", "cannot switch")
-	c.put(in(c.last, "switch.key"), files.Read(c.T, right))
+	c.put(in(c.last, "switch.key"), kit.ReadFile(c.T, right))
 	a.ends()
 }
 
@@ -123,7 +123,7 @@ func expiredCertificates(c *cluster) {
 		c.Stop(m)
 	}
 	for _, m := range c.Members[1:] {
-		request, err := security.RequestFor([]byte(files.Read(c.T, m.Files().Key)), m.ID, nil)
+		request, err := security.RequestFor([]byte(kit.ReadFile(c.T, m.Files().Key)), m.ID, nil)
 		c.must(err)
 		expired, err := c.CA().Sign(request, m.ID, -time.Second, time.Now())
 		c.must(err)
@@ -134,14 +134,14 @@ func expiredCertificates(c *cluster) {
 	a := c.alert("certificate_ends", "expired")
 	c.expect("roundtable doctor", "expired")
 	for _, m := range c.Members[1:] {
-		files.Copy(c.T, c.first.Files().CAKey, in(m, a.says(`CA key as (\S+)`)))
+		kit.CopyFiles(c.T, c.first.Files().CAKey, in(m, a.says(`CA key as (\S+)`)))
 		c.runOn(m, a.command("certificate renew", c.first.Home, m.Home))
 	}
 	a.ends()
 }
 
 func aLostCAKey(c *cluster) {
-	key := files.Read(c.T, c.first.Files().CAKey)
+	key := kit.ReadFile(c.T, c.first.Files().CAKey)
 	c.run("rm ../*/tls/ca.key")
 	c.up()
 	a := c.alert("ca_key_missing")

@@ -6,12 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/alert"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/alert"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/sample"
+	"roundtable/test/kit"
 )
 
 // A row causes alerts on a new cluster, does what they advise, and sees them end. It takes commands and values from the
@@ -144,7 +143,7 @@ func TestEveryAlertHasARowOrAReason(t *testing.T) {
 
 func requireTest(t *testing.T, fileAndName string) {
 	t.Helper()
-	if file, name, _ := strings.Cut(fileAndName, ":"); !strings.Contains(files.Read(t, "../"+file), "func "+name+"(") {
+	if file, name, _ := strings.Cut(fileAndName, ":"); !strings.Contains(kit.ReadFile(t, "../"+file), "func "+name+"(") {
 		t.Errorf("got no %s in %s, want the table to name a test that exists", name, file)
 	}
 }
@@ -166,7 +165,7 @@ func requireEachOnce(t *testing.T, listed, declared []string) {
 
 func TestCures(t *testing.T) {
 	t.Parallel()
-	for _, name := range sample.Of(t, "rows", slices.Sorted(maps.Keys(table))) {
+	for _, name := range kit.Sample(t, "rows", slices.Sorted(maps.Keys(table))) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			table[name].check(t)

@@ -34,7 +34,7 @@ func (h scriptHost) write(name, text string) {
 }
 
 func (h scriptHost) run(script string, args ...string) (string, error) {
-	cmd := exec.CommandContext(h.t.Context(), "sh", append([]string{filepath.Join(root, "packaging/debian", script)}, args...)...)
+	cmd := exec.CommandContext(h.t.Context(), "sh", append([]string{filepath.Join(root, "deploy/debian/package", script)}, args...)...)
 	cmd.Env = append(os.Environ(), "DPKG_ROOT="+h.root, "PATH="+h.root+"/bin:"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err

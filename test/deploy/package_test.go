@@ -57,7 +57,7 @@ func TestRelease(t *testing.T) {
 	first, second, copied := t.TempDir(), t.TempDir(), t.TempDir()
 	build := func(sources, into string) {
 		const fast = "DPKG_DEB_COMPRESSOR_LEVEL=0" // xz would take most of the time
-		output(t, sources, []string{sourceDateEpoch, fast, "OUT=" + into}, "packaging/release.sh", packaged, runtime.GOARCH)
+		output(t, sources, []string{sourceDateEpoch, fast, "OUT=" + into}, "deploy/debian/release.sh", packaged, runtime.GOARCH)
 	}
 	output(t, root, nil, "bash", "-c", `git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, copied)
 	build(copied, first)
@@ -168,7 +168,7 @@ func TestPackageVersions(t *testing.T) {
 		{"v0.1.0-rc1", "1600000000"}, {"v0.1.0-rc1-2-gabc1234", "1600000000"}, {"v0.1.0-rc2", "1600000000"}, {"v0.1.0", "1600000000"},
 		{"v0.1.0-9-gfffffff", "1600000000"}, {"v0.1.0-10-g0000000", "1600000000"}, {"v0.1.1", "1600000000"}, {"v0.10.0", "1600000000"},
 	} {
-		version := strings.TrimSpace(output(t, root, nil, "packaging/version.sh", c.version, c.date))
+		version := strings.TrimSpace(output(t, root, nil, "deploy/debian/version.sh", c.version, c.date))
 		if err := exec.Command("dpkg", "--compare-versions", last, "lt-nl", version).Run(); err != nil {
 			t.Errorf("%s (%s) is not newer than %s", version, c.version, last)
 		}
@@ -181,7 +181,7 @@ func TestPackageScripts(t *testing.T) {
 	if !checker(t, "shellcheck") {
 		t.Skip("skipped: shellcheck is not installed")
 	}
-	output(t, root, nil, "bash", "-c", "shellcheck packaging/*.sh packaging/debian/{postinst,prerm,postrm}")
+	output(t, root, nil, "bash", "-c", "shellcheck deploy/debian/*.sh deploy/debian/package/{postinst,prerm,postrm}")
 }
 
 // programPath is a full path of the program.

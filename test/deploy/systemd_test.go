@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/config"
-	"roundtable/internal/feature/instance"
+	"roundtable/internal/instance"
 	"roundtable/manager"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 const unitFile = "../../deploy/systemd/roundtable.service"
@@ -22,7 +22,7 @@ const unitFile = "../../deploy/systemd/roundtable.service"
 // tool finds one of systemd's programs; the test is skipped if it is not installed.
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	return tools.Find(t, name, "systemd")
+	return kit.FindTool(t, name, "systemd")
 }
 
 // unit reads the unit: its lines by key, where the last one counts.
@@ -93,7 +93,7 @@ func TestInstanceUnit(t *testing.T) {
 // TestUnitIsHardened: 0 is closed, 10 is open; systemd itself calls up to 2.0 OK.
 func TestUnitIsHardened(t *testing.T) {
 	analyze := tool(t, "systemd-analyze")
-	tools.NeedOption(t, "--offline", analyze)
+	kit.NeedToolOption(t, "--offline", analyze)
 	out, err := exec.Command(analyze, "security", "--offline=yes", "--no-pager", "--threshold=20", unitFile).CombinedOutput()
 	if err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)

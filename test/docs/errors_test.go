@@ -15,7 +15,7 @@ import (
 )
 
 // sources are the folders whose errors may reach an operator with a code.
-var sources = []string{"fsm", "cluster", "cluster/control", "cluster/control/operations", "api", "api/wire"}
+var sources = []string{"fsm", "cluster", "cluster/control", "cluster/operations", "api", "api/wire"}
 
 // codes finds every error code in the sources, with its position: the constants wire.Code*, the rule of a fsm.Refusal,
 // the code of a wire.Error, values assigned to one, and the argument after a status in a call.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // historyPages are the only pages that tell the released builds apart.
@@ -24,7 +24,7 @@ func releasedCommits(t *testing.T) map[string]bool {
 	t.Helper()
 	commits := map[string]bool{}
 	for _, file := range historyPages {
-		for _, m := range commitName.FindAllStringSubmatch(files.Read(t, filepath.Join(root, file)), -1) {
+		for _, m := range commitName.FindAllStringSubmatch(kit.ReadFile(t, filepath.Join(root, file)), -1) {
 			commits[m[1]] = true
 		}
 	}
@@ -47,7 +47,7 @@ func userFiles(t *testing.T) []string {
 		}
 		return err
 	}
-	for _, dir := range []string{"docs", "deploy", "packaging"} {
+	for _, dir := range []string{"docs", "deploy"} {
 		if err := fs.WalkDir(os.DirFS(root), dir, collect); err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestOnlyHistoryPagesNameACommit(t *testing.T) {
 		if slices.Contains(historyPages, file) {
 			continue
 		}
-		for i, line := range strings.Split(files.Read(t, filepath.Join(root, file)), "\n") {
+		for i, line := range strings.Split(kit.ReadFile(t, filepath.Join(root, file)), "\n") {
 			for _, m := range commitName.FindAllStringSubmatch(line, -1) {
 				if released[m[1]] {
 					t.Errorf("%s:%d names the commit %s; only %v may", file, i+1, m[0], historyPages)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unicode"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const root = "../.."
@@ -266,7 +266,7 @@ var manualLink = regexp.MustCompile(`((?:reference/|design/)?[a-z-]+\.md)#([\w-]
 
 // TestLinksIntoTheManual follows the links that an operator gets with an alert.
 func TestLinksIntoTheManual(t *testing.T) {
-	scripts, err := filepath.Glob(filepath.Join(root, "web", "page", "*.js"))
+	scripts, err := filepath.Glob(filepath.Join(root, "api", "web", "page", "*.js"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -276,7 +276,7 @@ func TestLinksIntoTheManual(t *testing.T) {
 	}
 	followed := 0
 	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules)}) {
-		for _, m := range manualLink.FindAllStringSubmatch(files.Read(t, file), -1) {
+		for _, m := range manualLink.FindAllStringSubmatch(kit.ReadFile(t, file), -1) {
 			if followed++; !anchors["docs/"+m[1]][m[2]] {
 				t.Errorf("%s: the link %s leads nowhere", file, m[0])
 			}

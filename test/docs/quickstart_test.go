@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -51,7 +51,7 @@ func TestQuickstartContainers(t *testing.T) {
 	t.Parallel()
 	// A separate project with its own ports, and a docker command with compose and without a terminal.
 	shim := t.TempDir()
-	files.WriteMode(t, filepath.Join(shim, "docker"), dockerShim, 0o755)
+	kit.WriteFileMode(t, filepath.Join(shim, "docker"), dockerShim, 0o755)
 	env := append(os.Environ(), fmt.Sprintf("COMPOSE_PROJECT_NAME=rtq%d", os.Getpid()), "PATH="+shim+":"+os.Getenv("PATH"))
 	head := "PATH=$PATH:$PWD/bin\n"
 	script := commandsOf(t, "## 2. ")

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/feature/alert"
-	"roundtable/meter"
+	"roundtable/api/alert"
+	"roundtable/internal/textutil"
 )
 
 const statusHead = `# Messages of status
 
-<!-- Written by: go test ./test/docs -run StatusReference -rewrite. Change internal/feature/alert/alerts.toml instead. -->
+<!-- Written by: go test ./test/docs -run StatusReference -rewrite. Change api/alert/alerts.toml instead. -->
 
 This page explains each problem that 'roundtable status', the web page or a notification can report. During an outage,
 begin with the [runbook](../runbook.md). [Monitoring](../monitoring.md#status) shows the output of a healthy cluster, and
@@ -64,7 +64,7 @@ func TestStatusReference(t *testing.T) {
 		}
 		grace := ""
 		if a.Grace.Duration > 0 {
-			grace = meter.FormatDuration(a.Grace.Duration)
+			grace = textutil.FormatDuration(a.Grace.Duration)
 		}
 		severity := a.Severity
 		if a.DuringMaintenance {

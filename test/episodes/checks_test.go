@@ -14,7 +14,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 var panicLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*a feature has panicked).*`)
@@ -29,7 +29,7 @@ func (c *cluster) checkSafety() {
 		c.complain("signed twice: %+v", double)
 	}
 	for _, h := range c.hosts {
-		if line := panicLine.FindString(files.Read(c.T, h.logFile())); line != "" {
+		if line := panicLine.FindString(kit.ReadFile(c.T, h.logFile())); line != "" {
 			c.complain("panic: %s: %s", h.ID, line)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 	"roundtable/test/box"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/durable"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
+	"roundtable/internal/durable"
 	"roundtable/test/setup"
 )
 

@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/box"
-	"roundtable/test/sample"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 var (
@@ -118,9 +117,9 @@ func TestRandomEpisodes(t *testing.T) {
 	var mu sync.Mutex
 	tally := map[string]map[outcome]int{"stand-in": {}, "main-net profile": {}, "real nodeos": {}}
 	t.Cleanup(func() { t.Logf("outcomes: %v", tally) })
-	first := seed.Get(t)
+	first := kit.Seed(t)
 	end := first + uint64(*count)
-	for _, i := range sample.Range(t, "clusters", (*count+episodesPerCluster-1)/episodesPerCluster) {
+	for _, i := range kit.SampleRange(t, "clusters", (*count+episodesPerCluster-1)/episodesPerCluster) {
 		from := first + uint64(i)*episodesPerCluster
 		t.Run(fmt.Sprint(from), func(t *testing.T) {
 			t.Parallel()

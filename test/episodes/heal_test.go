@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
 )
 
@@ -211,7 +211,7 @@ func (c *cluster) settleUnless(waits func() bool) []string {
 	began := time.Now()
 	seen, changed, unsound, active := map[string]bool{}, began, began, began
 	limit := max(patience, 2*c.crashDelay())
-	var overdue excuse.Period // a wait that only stalls have kept within the limit
+	var overdue stall.Period // a wait that only stalls have kept within the limit
 	for ; ; time.Sleep(time.Second) {
 		problems := c.reportedProblems()
 		if len(problems) == 0 {

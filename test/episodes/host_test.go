@@ -16,10 +16,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/durable"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/durable"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -67,7 +67,7 @@ func (h *host) saveINI(edits string) {
 func (h *host) mountDisks() {
 	t := h.cluster.T
 	for _, name := range []string{"manager.log", "ledger.jsonl"} {
-		box.Must(t, os.Symlink(files.Write(t, h.Home+"."+name, ""), filepath.Join(h.Home, name)))
+		box.Must(t, os.Symlink(kit.WriteFile(t, h.Home+"."+name, ""), filepath.Join(h.Home, name)))
 	}
 	saved := t.TempDir()
 	box.Must(t, runTool("cp", "-a", h.Home+"/.", saved))

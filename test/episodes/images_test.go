@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // An image is a copy of a host's disks. The log and the ledger of signatures are not on them: see mountDisks.
@@ -137,7 +137,7 @@ func (c *cluster) mayHaveLostHistory() bool { return c.lostTime.Load() > 0 }
 // checkWarning checks that the host warned of its safety.dat only if it was put back, and always if another host knew.
 func (h *host) checkWarning() {
 	c, before := h.cluster, h.warnings
-	h.warnings = strings.Count(files.Read(c.T, h.logFile()), "this member went back in time, and so did its safety.dat")
+	h.warnings = strings.Count(kit.ReadFile(c.T, h.logFile()), "this member went back in time, and so did its safety.dat")
 	switch putBack, mustWarn := h.putBack.Swap(false), h.mustWarn.Swap(false); {
 	case h.warnings > before && !putBack:
 		c.complain("false alarm: %s says that it went back in time", h.ID)

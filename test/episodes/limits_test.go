@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // An allowance is the most that the cluster may do in response to some steps. A loop exceeds it.
@@ -75,17 +75,17 @@ func (c *cluster) messagesFile() string { return filepath.Join(c.Dir, "messages.
 
 // writeHook writes the program for notify.on_event.
 func (c *cluster) writeHook() (path string) {
-	files.Write(c.T, c.messagesFile(), "")
+	kit.WriteFile(c.T, c.messagesFile(), "")
 	script := fmt.Sprintf("#!/bin/sh\necho $(date -u +%%T) \"$ROUNDTABLE_TITLE\" >> %s\n", c.messagesFile())
 	path = filepath.Join(c.Dir, "on-event")
-	files.WriteMode(c.T, path, script, 0o700)
+	kit.WriteFileMode(c.T, path, script, 0o700)
 	return path
 }
 
 // newMessages returns how many notifications were sent since its last call.
 func (c *cluster) newMessages() int {
 	before := c.messages
-	c.messages = strings.Count(files.Read(c.T, c.messagesFile()), "\n")
+	c.messages = strings.Count(kit.ReadFile(c.T, c.messagesFile()), "\n")
 	return c.messages - before
 }
 

@@ -10,12 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/alert"
 	"roundtable/chain"
 	"roundtable/drill"
-	"roundtable/internal/feature/alert"
 	"roundtable/test/box"
-	"roundtable/test/sample"
-	"roundtable/test/seed"
+	"roundtable/test/kit"
 )
 
 var hostLosses = flag.Int("host-losses", 10, "how many episodes TestOKMeansThatAnyHostMayDie plays")
@@ -49,8 +48,8 @@ func (h *host) suspend(process string) (resume func()) {
 // the power of a host.
 func TestOKMeansThatAnyHostMayDie(t *testing.T) {
 	requireHosts(t)
-	first := seed.Get(t)
-	for _, i := range sample.Range(t, "host losses", *hostLosses) {
+	first := kit.Seed(t)
+	for _, i := range kit.SampleRange(t, "host losses", *hostLosses) {
 		n := first + uint64(i)
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()

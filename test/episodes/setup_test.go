@@ -14,10 +14,10 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/antelope/profile"
-	"roundtable/internal/lib/proc"
+	"roundtable/drill/standin"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -105,7 +105,7 @@ func (c *cluster) requireSound() {
 // fails on a member's data; one with a flaw is crashed by watchNode. A real nodeos is the same program under all tags.
 func (c *cluster) writeVersions() {
 	c.tags = map[string]string{}
-	starts := files.Mkdir(c.T, c.Dir, startsFolder)
+	starts := kit.Mkdir(c.T, c.Dir, startsFolder)
 	for i, kind := range []string{"first", "good", "format", "exits", "dies", late, killed, produces} {
 		tag := fmt.Sprint("v1.2.", 2+i)
 		program := fmt.Sprintf("exec %s/simnodeos --sim-version %s", built, tag)
@@ -120,7 +120,7 @@ func (c *cluster) writeVersions() {
 			flaw = map[string]string{"exits": "exit 254", "dies": "kill -ABRT $$"}[kind]
 		}
 		c.tags[kind] = tag
-		files.WriteMode(c.T, filepath.Join(c.Dir, tag), fmt.Sprintf(`#!/bin/sh
+		kit.WriteFileMode(c.T, filepath.Join(c.Dir, tag), fmt.Sprintf(`#!/bin/sh
 case "$2" in %s/??/node/config)
 	home=${2%%/node/config}
 	{ echo %s; cat "$2/config.ini"; } > %s/${home##*/}/$$
@@ -133,7 +133,7 @@ esac
 
 func (c *cluster) configureNode(h *host) {
 	t := c.T
-	snapshots, bandwidth := profile.ScaledSnapshotEvery.String(), "150KiB" // so slow that faults meet a transfer
+	snapshots, bandwidth := standin.ScaledSnapshotEvery.String(), "150KiB" // so slow that faults meet a transfer
 	if c.shape.has(noSnapshots) {
 		snapshots = "0s"
 	}
@@ -170,7 +170,7 @@ func (c *cluster) configureNode(h *host) {
 		if c.shape.has(noProducer) {
 			changes[`\[signer\]\n.*\n.*\n`] = ""
 		} else {
-			h.baseINI += files.Read(t, h.iniFile())
+			h.baseINI += kit.ReadFile(t, h.iniFile())
 		}
 		if c.shape.has(noBlockLog) {
 			h.baseINI += "block-log-retain-blocks = 0\n"
@@ -190,10 +190,10 @@ func (c *cluster) configureNode(h *host) {
 		c.history = &history{host: h, first: map[string]uint32{}, aside: map[string]bool{}}
 	}
 	box.EditConfig(t, h.Member, changes)
-	files.Mkdir(t, h.startsDir())
-	files.WriteMode(t, h.iniFile(), h.baseINI, 0o600)
+	kit.Mkdir(t, h.startsDir())
+	kit.WriteFileMode(t, h.iniFile(), h.baseINI, 0o600)
 	for _, tag := range c.tags {
-		files.Write(t, filepath.Join(files.Mkdir(t, h.Home, "versions", tag), "run.toml"),
+		kit.WriteFile(t, filepath.Join(kit.Mkdir(t, h.Home, "versions", tag), "run.toml"),
 			fmt.Sprintf("[node]\nbinary = %q\n", filepath.Join(c.Dir, tag)))
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
 )
 

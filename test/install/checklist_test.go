@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/test/binaries"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 	"roundtable/test/setup"
 )
 
@@ -23,7 +23,7 @@ const (
 func TestChecklist(t *testing.T) {
 	nodeos := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
 	needLinkFaults(t)
-	servers.InstallS3()
+	fakes.InstallS3()
 	oldestDebian.need(t, "v0.0.1", "v0.0.2")
 	s := newSite(t, build(t, "v0.0.1"), nodeos)
 	s.moveIn()

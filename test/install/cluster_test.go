@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
 )
 
@@ -175,7 +175,7 @@ func (c *cluster) healthy(m *machine) {
 	c.t.Helper()
 	box.Eventually(c.t, 90*time.Second, "a status without alerts", func(context.Context) error {
 		out, err := m.try("roundtable status", "")
-		return errors.Join(err, box.CheckNoAlerts(c.t, out, func() []excuse.Period {
+		return errors.Join(err, box.CheckNoAlerts(c.t, out, func() []stall.Period {
 			var round wire.Round
 			box.Must(c.t, json.Unmarshal([]byte(m.run("roundtable round --output json")), &round))
 			return box.MissedSlots(round)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/loopback"
+	"roundtable/test/kit"
 )
 
 const nodeosLine = "/opt/image/bin/nodeos --config-dir /config --data-dir /data"
@@ -55,7 +55,7 @@ func TestAWarningOfTheEngineIsOnlyShown(t *testing.T) {
 }
 
 func TestAKeosdInTheContainerIsNotStopped(t *testing.T) {
-	address := loopback.Address(t)
+	address := kit.LoopbackAddress(t)
 	_, port, _ := net.SplitHostPort(address)
 	for name, c := range map[string]struct{ listen, url, await string }{
 		"a published port": {"tcp :" + port, "http://" + address + "/v1/wallet/sign_digest", ""},

@@ -19,9 +19,7 @@ import (
 	"time"
 
 	"roundtable/test/binaries"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // imageKey is nodeos' public development key.
@@ -82,7 +80,7 @@ func TestAContainerIsAttachedRecreatedAndDetached(t *testing.T) {
 	if _, err := n.post("/v1/producer/pause"); err != nil {
 		t.Fatal(err)
 	}
-	poll.True(t, 20*time.Second, "a warning of the pause", func() bool {
+	kit.AwaitTrue(t, 20*time.Second, "a warning of the pause", func() bool {
 		return strings.Contains(n.log(), "an outside pause was reversed")
 	})
 
@@ -112,7 +110,7 @@ func TestAContainerIsAttachedRecreatedAndDetached(t *testing.T) {
 func newDockerNode(t *testing.T) *dockerNode {
 	t.Helper()
 	programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
-	shell := tools.Find(t, "busybox", "busybox-static")
+	shell := kit.FindTool(t, "busybox", "busybox-static")
 	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
@@ -120,8 +118,8 @@ func newDockerNode(t *testing.T) *dockerNode {
 		t.Skip("only root can enter a volume")
 	}
 	n := &dockerNode{
-		t: t, name: fmt.Sprintf("rt-%d-nodeos", os.Getpid()), programs: programs, api: loopback.Address(t),
-		history: loopback.Address(t),
+		t: t, name: fmt.Sprintf("rt-%d-nodeos", os.Getpid()), programs: programs, api: kit.LoopbackAddress(t),
+		history: kit.LoopbackAddress(t),
 	}
 	var err error
 	if n.dir, err = os.MkdirTemp("", "rt-docker-"); err != nil { // short enough for the path of a socket
@@ -211,7 +209,7 @@ func (n *dockerNode) tryAttach() (string, error) {
 	out, err := n.roundtable("attach", "--yes", "--pid", nodeos, "--home", n.home(), "--cluster", "demo",
 		"--manager-start", fmt.Sprintf("%s/roundtable run --home %s >> %[2]s.log 2>&1 & echo $! > %[2]s.pid", n.programs, n.home()),
 		"--manager-stop", fmt.Sprintf("kill $(cat %s.pid) && rm %[1]s.pid", n.home()),
-		"--advertise", host, "--api", loopback.Address(n.t), "--raft", loopback.Address(n.t), "--gossip", loopback.Address(n.t))
+		"--advertise", host, "--api", kit.LoopbackAddress(n.t), "--raft", kit.LoopbackAddress(n.t), "--gossip", kit.LoopbackAddress(n.t))
 	return strings.Join(strings.Fields(out), " "), err
 }
 
@@ -235,7 +233,7 @@ func (n *dockerNode) stopManager() {
 		return
 	}
 	_ = syscall.Kill(pid, syscall.SIGTERM) // it may have ended
-	poll.True(n.t, time.Minute, "the manager's exit", func() bool {
+	kit.AwaitTrue(n.t, time.Minute, "the manager's exit", func() bool {
 		_, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 		return err != nil
 	})
@@ -275,7 +273,7 @@ func (n *dockerNode) produces(who string) {
 	n.t.Helper()
 	const blocks = 6
 	first := 0
-	poll.Until(n.t, time.Minute, "blocks of "+who, func() error {
+	kit.Await(n.t, time.Minute, "blocks of "+who, func() error {
 		text, err := n.post("/v1/chain/get_info")
 		if err != nil {
 			return err

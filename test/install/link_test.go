@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // needLinkFaults skips a test that could not call dropTrafficWith.
@@ -14,7 +14,7 @@ func needLinkFaults(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can break a link between containers")
 	}
-	tools.Find(t, "nft", "nftables")
+	kit.FindTool(t, "nft", "nftables")
 }
 
 // dropTrafficWith gives a machine a firewall rule that drops all packets from and to another, until repair is called.

@@ -4,7 +4,7 @@ import (
 	"path"
 	"testing"
 
-	"roundtable/internal/feature/instance"
+	"roundtable/internal/instance"
 )
 
 // A disk at /srv/late that nothing mounts by itself, and that takes a while.

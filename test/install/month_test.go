@@ -17,7 +17,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // An incident may take this many chat messages, with its all-clear.
@@ -140,7 +140,7 @@ func (s *site) judge() {
 
 // addPager installs the PagerDuty example on bp1, whose config.toml ends with [notify].
 func (s *site) addPager() {
-	script := files.Read(s.t, "../../docs/examples/pagerduty.sh")
+	script := kit.ReadFile(s.t, "../../docs/examples/pagerduty.sh")
 	s.hosts[0].write("pagerduty.sh", "700", strings.Replace(script, "https://events.pagerduty.com", s.inbox.url, 1))
 	s.hosts[0].run(`roundtable home put pagerduty.sh; echo 'on_event = "pagerduty.sh"' >> /var/lib/roundtable/config.toml`)
 }
@@ -201,7 +201,7 @@ func (s *site) rebootAll() {
 func (s *site) upgradeNodeosByApt() {
 	const section = "Upgrade nodeos with apt"
 	page := read(s.t, "operate.md", "## Upgrade nodeos")
-	deb := packageNodeos(s.t, "1.2.2+1", files.Read(s.t, s.chain.binary)+"the next release")
+	deb := packageNodeos(s.t, "1.2.2+1", kit.ReadFile(s.t, s.chain.binary)+"the next release")
 	for _, m := range s.hosts {
 		m.put(deb, "/root/antelope-spring_NEW.deb")
 		m.typeIn(page.take(section, 0))
@@ -213,8 +213,8 @@ func (s *site) upgradeNodeosByApt() {
 // upgradeNodeosFromSource lets each member download and install a package, in its unit's sandbox.
 func (s *site) upgradeNodeosFromSource() {
 	// A script would not do: its process would run the old program.
-	deb := packageNodeos(s.t, "1.2.3", strings.ReplaceAll(files.Read(s.t, s.chain.binary), "v1.2.2", "v1.2.3"))
-	sum := fmt.Sprintf("%x\n", sha256.Sum256([]byte(files.Read(s.t, deb))))
+	deb := packageNodeos(s.t, "1.2.3", strings.ReplaceAll(kit.ReadFile(s.t, s.chain.binary), "v1.2.2", "v1.2.3"))
+	sum := fmt.Sprintf("%x\n", sha256.Sum256([]byte(kit.ReadFile(s.t, deb))))
 	box.Must(s.t, os.WriteFile(deb+".sha256", []byte(sum), 0o600))
 	s.source = serve(s.t, s.gateway, http.FileServer(http.Dir(filepath.Dir(deb)))) + "/antelope-spring_{version}.deb"
 	for _, m := range s.hosts {

@@ -7,6 +7,6 @@ cd "$(dirname "$0")/../.."
 for version in "${@:2}"; do
 	rm -rf "${dir:?}/$version"
 	# Strong compression would take most of the time.
-	OUT=$dir/$version DPKG_DEB_COMPRESSOR_LEVEL=0 packaging/release.sh "$version" "$(go env GOHOSTARCH)"
+	OUT=$dir/$version DPKG_DEB_COMPRESSOR_LEVEL=0 deploy/debian/release.sh "$version" "$(go env GOHOSTARCH)"
 	dpkg-deb --extract "$dir/$version"/*.deb "$dir/$version/tree"
 done

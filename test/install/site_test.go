@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/antelope/blskey"
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
+	"roundtable/node/finalizer"
 	"roundtable/test/box"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 	"roundtable/test/setup"
 )
 
 const (
-	s3Credentials = "AWS_ACCESS_KEY_ID=" + servers.RootKey + "\nAWS_SECRET_ACCESS_KEY=" + servers.RootSecret
+	s3Credentials = "AWS_ACCESS_KEY_ID=" + fakes.S3RootKey + "\nAWS_SECRET_ACCESS_KEY=" + fakes.S3RootSecret
 
 	// All machines share the file in which the stand-in keeps the chain's finalizers.
 	policyDir  = "/mnt/chain"
@@ -59,7 +59,7 @@ func newSite(t *testing.T, r release, nodeos string) *site {
 		cluster: cluster{t: t}, docker: newNetwork(t), deb: r.deb, switchKey: newKey(t), jobKey: newKey(t),
 	}
 	s.gateway = gatewayOf(t, s.docker)
-	store := servers.S3(t)
+	store := fakes.S3(t)
 	box.Must(t, os.Mkdir(filepath.Join(store.Dir, "my-bucket"), 0o700))
 	forward(t, s.gateway+":9000", strings.TrimPrefix(store.URL, "http://"))
 	s.s3, s.inbox = "http://"+s.gateway+":9000", newInbox(t, s.gateway)
@@ -108,9 +108,9 @@ func (s *site) beginChain(nodeos string) {
 	s.votes = watchVotes(s.t, s.chain.peer)
 }
 
-func newFinalizerKey(t *testing.T) blskey.Key {
+func newFinalizerKey(t *testing.T) finalizer.KeyPair {
 	t.Helper()
-	key, err := blskey.Generate(rand.Reader)
+	key, err := finalizer.GenerateKey(rand.Reader)
 	box.Must(t, err)
 	return key
 }

@@ -33,22 +33,22 @@ type ballot struct {
 // finalizerInfo is a part of the answer to get_finalizer_info.
 type finalizerInfo struct {
 	Policy struct {
-		Finalizers []finalizer `json:"finalizers"`
+		Finalizers []finalizerKey `json:"finalizers"`
 	} `json:"active_finalizer_policy"`
-	Votes []finalizer `json:"last_tracked_votes"`
+	Votes []finalizerKey `json:"last_tracked_votes"`
 }
 
-type finalizer struct {
+type finalizerKey struct {
 	Name     string `json:"description"`
 	Key      string `json:"public_key"`
 	VotedFor string `json:"voted_for_block_timestamp"`
 }
 
-func finalizerOf(all []finalizer, name string) finalizer {
-	if i := slices.IndexFunc(all, func(f finalizer) bool { return f.Name == name }); i >= 0 {
+func finalizerOf(all []finalizerKey, name string) finalizerKey {
+	if i := slices.IndexFunc(all, func(f finalizerKey) bool { return f.Name == name }); i >= 0 {
 		return all[i]
 	}
-	return finalizer{}
+	return finalizerKey{}
 }
 
 // watchVotes asks a node several times for each block, until the test ends.

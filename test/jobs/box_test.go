@@ -13,7 +13,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -36,7 +36,7 @@ func (c cluster) in(t *testing.T) cluster { return cluster{c.ForSubtest(t)} }
 func (c cluster) put(name, text string) string {
 	c.T.Helper()
 	draft, file := filepath.Join(c.Dir, "draft"), filepath.Join(c.JobsDir(), name)
-	files.Write(c.T, draft, setup.AsSaved(file, text))
+	kit.WriteFile(c.T, draft, setup.AsSaved(file, text))
 	box.Must(c.T, os.Rename(draft, file))
 	return file
 }
@@ -53,7 +53,7 @@ func (c cluster) env() []string {
 		return env
 	}
 	token := filepath.Join(c.Dir, "admin.token")
-	files.Write(c.T, token, c.Token(fsm.RoleAdmin))
+	kit.WriteFile(c.T, token, c.Token(fsm.RoleAdmin))
 	return append(env, "ROUNDTABLE_CA="+c.Members[0].Files().CA, "ROUNDTABLE_TOKEN_FILE="+token)
 }
 

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"roundtable/chain/abi"
+	"roundtable/chain/k1"
 	"roundtable/drill"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // token is 1 SYS in the chain's units.
@@ -74,11 +74,11 @@ func withShortDay(t *testing.T, contracts string) string {
 	dir := t.TempDir()
 	box.Must(t, os.CopyFS(dir, os.DirFS(contracts)))
 	path := filepath.Join(dir, "eosio.system", "eosio.system.wasm")
-	code, day := files.Read(t, path), longerThan(24*time.Hour)
+	code, day := kit.ReadFile(t, path), longerThan(24*time.Hour)
 	if n := strings.Count(code, day); n != 1 {
 		t.Fatalf("%s has %d comparisons with a day, want 1", path, n)
 	}
-	files.Write(t, path, strings.Replace(code, day, longerThan(time.Minute), 1))
+	kit.WriteFile(t, path, strings.Replace(code, day, longerThan(time.Minute), 1))
 	return dir
 }
 
@@ -87,7 +87,7 @@ func (c cluster) permit(account, keyFile string, links ...string) {
 	c.T.Helper()
 	key, err := k1.Generate(rand.Reader)
 	box.Must(c.T, err)
-	files.Write(c.T, filepath.Join(c.JobsDir(), keyFile), key.Export())
+	kit.WriteFile(c.T, filepath.Join(c.JobsDir(), keyFile), key.Export())
 	c.send("eosio", "updateauth", account, fmt.Sprintf(`[%q,"jobs","active",[1,[[%q,1]],[],[]]]`, account, key.Public()))
 	for _, link := range links {
 		contract, action, _ := strings.Cut(link, " ")

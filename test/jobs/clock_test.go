@@ -13,7 +13,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/security"
+	"roundtable/internal/security"
 	"roundtable/test/box"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 func excerpt(t *testing.T, name string, places ...string) string {
 	t.Helper()
 	block := regexp.MustCompile("(?s)<!-- tested: " + regexp.QuoteMeta(name) + " -->\n```\\w*\n(.*?\n)```\n")
-	found := block.FindAllStringSubmatch(files.Read(t, manual), -1)
+	found := block.FindAllStringSubmatch(kit.ReadFile(t, manual), -1)
 	if len(found) != 1 {
 		t.Fatalf("%s has %d blocks named %q", manual, len(found), name)
 	}
@@ -35,7 +35,7 @@ func excerpt(t *testing.T, name string, places ...string) string {
 // example is excerpt for a program in docs/examples.
 func example(t *testing.T, name string, places ...string) string {
 	t.Helper()
-	return localized(t, name, files.Read(t, filepath.Join(root, "docs", "examples", name)), places)
+	return localized(t, name, kit.ReadFile(t, filepath.Join(root, "docs", "examples", name)), places)
 }
 
 func localized(t *testing.T, name, code string, places []string) string {
@@ -99,7 +99,7 @@ func (s terminal) leave(commands string) string {
 		defer timer.Stop()
 		_ = cmd.Wait() // it was stopped
 		if s.t.Failed() {
-			s.t.Logf("%s%s", commands, files.Read(s.t, out.Name()))
+			s.t.Logf("%s%s", commands, kit.ReadFile(s.t, out.Name()))
 		}
 	})
 	return out.Name()

@@ -15,7 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestNewcomer follows the manual's first section: start the sandbox, add a job, and kill the member that ran it.
@@ -34,7 +34,7 @@ func TestNewcomer(t *testing.T) {
 
 	output := shell.leave(excerpt(t, "start the sandbox"))
 	box.Eventually(t, patience, "the sandbox's greeting", func(context.Context) error {
-		if text := files.Read(t, output); !strings.Contains(text, "^C ends it") {
+		if text := kit.ReadFile(t, output); !strings.Contains(text, "^C ends it") {
 			return errors.New(text)
 		}
 		return nil
@@ -52,7 +52,7 @@ func TestNewcomer(t *testing.T) {
 	}
 	api, err := client.New(client.Config{Servers: servers})
 	box.Must(t, err)
-	if greeting := files.Read(t, output); !strings.Contains(greeting, killed+" exited: signal: killed") {
+	if greeting := kit.ReadFile(t, output); !strings.Contains(greeting, killed+" exited: signal: killed") {
 		t.Fatalf("%s was not killed:\n%s", killed, greeting)
 	}
 	var before uint64
@@ -74,7 +74,7 @@ func TestNewcomer(t *testing.T) {
 		typed.Round(time.Second))
 
 	// The greeting suggests a job, too.
-	for line := range strings.Lines(files.Read(t, output)) {
+	for line := range strings.Lines(kit.ReadFile(t, output)) {
 		if strings.HasPrefix(line, "  roundtable job add ") {
 			shell.enter(connect + line)
 			return

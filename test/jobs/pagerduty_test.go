@@ -9,13 +9,12 @@ import (
 	"testing"
 
 	"roundtable/manager/announce"
-	"roundtable/test/files"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 func TestThePagerDutyExample(t *testing.T) {
-	tools.Find(t, "jq", "jq")
-	tools.Find(t, "curl", "curl")
+	kit.FindTool(t, "jq", "jq")
+	kit.FindTool(t, "curl", "curl")
 	type request struct {
 		Action  string `json:"event_action"`
 		Key     string `json:"dedup_key"`
@@ -30,7 +29,7 @@ func TestThePagerDutyExample(t *testing.T) {
 		received <- got
 	}))
 	defer server.Close()
-	before, after, found := strings.Cut(files.Read(t, "../../docs/examples/pagerduty.sh"), "https://events.pagerduty.com")
+	before, after, found := strings.Cut(kit.ReadFile(t, "../../docs/examples/pagerduty.sh"), "https://events.pagerduty.com")
 	if !found {
 		t.Fatal("the script has no URL to replace")
 	}

@@ -21,7 +21,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestRecipes runs the manual's recipes on one cluster with TLS and tokens. Only addresses and paths are replaced.
@@ -90,7 +90,7 @@ func (c cluster) install(id string, places ...string) {
 // installScript puts a script of docs/examples into the jobs folder.
 func (c cluster) installScript(name string, places ...string) {
 	c.T.Helper()
-	files.WriteMode(c.T, filepath.Join(c.JobsDir(), name), example(c.T, name, places...), 0o755)
+	kit.WriteFileMode(c.T, filepath.Join(c.JobsDir(), name), example(c.T, name, places...), 0o755)
 }
 
 // expectOnChain checks that the block of an action's result has its transaction.
@@ -129,7 +129,7 @@ func (c cluster) claimRewards() {
 	c.installScript("sweep.sh")
 	c.install("sweep")
 	shell, before := c.terminal(), c.balance(c.Producer)
-	files.Write(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
+	kit.WriteFile(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
 	shell.enter(excerpt(c.T, "add claim"))
 	c.expectOnChain("claim")
 	c.expectOnChain("sweep")
@@ -152,23 +152,23 @@ func (c cluster) claimRewards() {
 
 func (c cluster) refreshVote() {
 	shell := c.terminal()
-	files.Write(c.T, filepath.Join(shell.dir, "vote.toml"), excerpt(c.T, "vote.toml"))
+	kit.WriteFile(c.T, filepath.Join(shell.dir, "vote.toml"), excerpt(c.T, "vote.toml"))
 	shell.enter(excerpt(c.T, "add vote"))
 	c.expectOnChain("vote")
 }
 
 func (c cluster) payAndVote() {
 	file, before := filepath.Join(c.T.TempDir(), "both.toml"), c.balance("alice")
-	files.Write(c.T, file, excerpt(c.T, "both.toml"))
+	kit.WriteFile(c.T, file, excerpt(c.T, "both.toml"))
 	c.run("job", "add", file)
 	c.run("job", "run", "both")
 	c.expectBalance("alice", before+3*token)
 
-	files.Write(c.T, file, excerpt(c.T, "both.toml", `"3.0000 SYS"`, `"999999999.0000 SYS"`))
+	kit.WriteFile(c.T, file, excerpt(c.T, "both.toml", `"3.0000 SYS"`, `"999999999.0000 SYS"`))
 	if out := c.run("job", "add", file); !strings.Contains(out, "overdrawn") {
 		c.T.Errorf("no warning about the dry run: %s", out)
 	}
-	files.Write(c.T, file, excerpt(c.T, "both.toml", `voter = "mybp"`, `voter = "alice"`))
+	kit.WriteFile(c.T, file, excerpt(c.T, "both.toml", `voter = "mybp"`, `voter = "alice"`))
 	_, err := c.try(c.T.Context(), "job", "add", file)
 	if err == nil || !strings.Contains(err.Error(), "authority of alice") {
 		c.T.Errorf("a vote for another account: %v", err)
@@ -213,7 +213,7 @@ func (c cluster) feedOracle() {
 // buildWorker builds the manual's worker in Go, and returns its folder.
 func (c cluster) buildWorker() string {
 	shell := c.terminal()
-	files.Write(c.T, filepath.Join(shell.dir, "main.go"), example(c.T, "worker/main.go"))
+	kit.WriteFile(c.T, filepath.Join(shell.dir, "main.go"), example(c.T, "worker/main.go"))
 	checkout, err := filepath.Abs(root)
 	box.Must(c.T, err)
 	shell.enter(excerpt(c.T, "build the Go worker", "$HOME/roundtable", checkout))
@@ -224,9 +224,9 @@ func (c cluster) followChain(dir string) {
 	t := c.T
 	needPrograms(t, "curl", "jq", "sqlite3")
 	shell := terminal{t, dir, c.env()}
-	files.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
-	files.WriteMode(t, filepath.Join(shell.dir, "worker.sh"), example(t, "worker.sh"), 0o755)
-	files.Write(t, filepath.Join(shell.dir, "ca.pem"), files.Read(t, c.Members[0].Files().CA))
+	kit.WriteFile(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
+	kit.WriteFileMode(t, filepath.Join(shell.dir, "worker.sh"), example(t, "worker.sh"), 0o755)
+	kit.WriteFile(t, filepath.Join(shell.dir, "ca.pem"), kit.ReadFile(t, c.Members[0].Files().CA))
 	shell.enter(excerpt(t, "add blocks"))
 	settings := c.workerSettings()
 
@@ -294,7 +294,7 @@ func (c cluster) publishSnapshot() {
 	t := c.T
 	needPrograms(t, "jq", "gzip")
 	public, key := t.TempDir(), filepath.Join(t.TempDir(), "backup.key")
-	files.Write(t, key, files.Read(t, c.backupKey()))
+	kit.WriteFile(t, key, kit.ReadFile(t, c.backupKey()))
 	program := filepath.Join(built, "roundtable")
 	c.installScript("publish.sh", "/usr/bin/roundtable", program)
 	c.installScript("unpublish.sh")
@@ -309,7 +309,7 @@ func (c cluster) publishSnapshot() {
 	var backups []wire.Backup
 	box.Must(t, json.Unmarshal([]byte(c.run("backup", "list", "--output", "json")), &backups))
 	file := filepath.Join(public, fmt.Sprintf("snapshot-%d.bin.gz", backups[0].Head))
-	packed := files.Read(t, file)
+	packed := kit.ReadFile(t, file)
 	unpacked, err := gzip.NewReader(strings.NewReader(packed))
 	box.Must(t, err)
 	if size, err := io.Copy(io.Discard, unpacked); err != nil || size != backups[0].Size {

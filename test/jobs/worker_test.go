@@ -17,7 +17,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // curlWorker reports the first block of each piece, and then the rest. It notes the blocks of each accepted report in
@@ -94,7 +94,7 @@ func TestFrozenCurlWorkerIsReplaced(t *testing.T) {
 	awaitFile(late, "the late report is refused", `"code":"job.attempt"`)
 
 	done := first - 1
-	for line := range strings.Lines(files.Read(t, out)) {
+	for line := range strings.Lines(kit.ReadFile(t, out)) {
 		var from, to int
 		if _, err := fmt.Sscan(line, &from, &to); err != nil || from > done+1 {
 			t.Errorf("after block %d came %q (%v)", done, line, err)

@@ -24,7 +24,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 
 	"roundtable/config"
-	"roundtable/kube"
+	"roundtable/internal/kube"
 )
 
 const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount"

@@ -17,7 +17,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // dockerPod runs a pod of the manifests in Docker, with the owners, modes, mounts and probes that a kubelet would use.
@@ -92,7 +92,7 @@ func (p *dockerPod) volumeDir(name string) string {
 	var mode *int32
 	switch v := volume(t, corev1.PodTemplateSpec{Spec: p.spec}, name); {
 	case v.PersistentVolumeClaim != nil:
-		return p.own(files.Mkdir(t, p.claimDir(v.PersistentVolumeClaim.ClaimName)), 0o775|fs.ModeSetgid)
+		return p.own(kit.Mkdir(t, p.claimDir(v.PersistentVolumeClaim.ClaimName)), 0o775|fs.ModeSetgid)
 	case v.EmptyDir != nil:
 		return p.own(t.TempDir(), 0o777|fs.ModeSetgid)
 	case v.ConfigMap != nil:
@@ -118,11 +118,11 @@ func (p *dockerPod) volumeDir(name string) string {
 // project writes files as a kubelet does: behind symbolic links, and readable by the fsGroup.
 func (p *dockerPod) project(content map[string]string, mode fs.FileMode) string {
 	t, top := p.t, p.t.TempDir()
-	data := files.Mkdir(t, top, "..data")
+	data := kit.Mkdir(t, top, "..data")
 	for name, text := range content {
 		file := filepath.Join(data, name)
-		files.Mkdir(t, filepath.Dir(file))
-		p.own(files.Write(t, file, text), mode|0o440)
+		kit.Mkdir(t, filepath.Dir(file))
+		p.own(kit.WriteFile(t, file, text), mode|0o440)
 		for dir := filepath.Dir(file); dir != top; dir = filepath.Dir(dir) {
 			p.own(dir, 0o755|fs.ModeSetgid)
 		}

@@ -16,11 +16,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"roundtable/internal/antelope/blskey"
-	"roundtable/node/k1"
-	"roundtable/test/files"
-	"roundtable/test/kubeapi"
-	"roundtable/test/poll"
+	"roundtable/chain/k1"
+	"roundtable/node/finalizer"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 // TestPods follows docs/containers.md in containers.
@@ -70,7 +69,7 @@ func testBadSetting(t *testing.T, s *site) {
 
 // testHaltedChain: while the other producers are down, pods become ready after a cold start and during an update.
 func testHaltedChain(t *testing.T, s *site, schedule string) {
-	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, s.dir+"/seed/roundtable-0/keys")))
+	key, err := k1.ParsePrivate(strings.TrimSpace(kit.ReadFile(t, s.dir+"/seed/roundtable-0/keys")))
 	must(t, err)
 	others := s.network + "-others"
 	docker(t, slices.Concat([]string{"run", "--detach", "--name", others, "--network-alias=others"}, s.dockerFlags, []string{
@@ -82,7 +81,7 @@ func testHaltedChain(t *testing.T, s *site, schedule string) {
 	s.configure(`"--sim-schedule", "mybp"`, fmt.Sprintf(`"--sim-schedule", %q`, schedule))
 	s.configure(`peers = [`, `peers = ["others:9876", `)
 	s.up()
-	poll.True(t, patience, "the chain has run for a round", func() bool { return strings.Contains(docker(t, "logs", others), " #40 @") })
+	kit.AwaitTrue(t, patience, "the chain has run for a round", func() bool { return strings.Contains(docker(t, "logs", others), " #40 @") })
 	docker(t, "stop", others)
 	s.awaitOutput("lost the chain", "status")
 
@@ -107,7 +106,7 @@ func testHaltedChain(t *testing.T, s *site, schedule string) {
 // awaitOutput waits until a command in the first pod prints a text, whatever its exit code.
 func (s *site) awaitOutput(want string, args ...string) {
 	s.t.Helper()
-	poll.Value(s.t, patience, fmt.Sprintf("%q prints %q", args, want),
+	kit.AwaitValue(s.t, patience, fmt.Sprintf("%q prints %q", args, want),
 		func() string { out, _ := s.pods[0].try("", args...); return out },
 		func(out string) bool { return strings.Contains(out, want) })
 }
@@ -122,7 +121,7 @@ func testSecrets(t *testing.T, s *site) {
 	must(t, err)
 	s.secrets = map[string]map[string]string{"roundtable-secrets": {
 		"webhook": receiver.URL + "/chat", "heartbeat": receiver.URL + "/beat", "s3.env": "AWS_REGION=eu-central-1\n",
-		"backup.key": files.Read(t, s.dir+"/backup.key"), "keys": files.Read(t, s.dir+"/seed/roundtable-0/keys"),
+		"backup.key": kit.ReadFile(t, s.dir+"/backup.key"), "keys": kit.ReadFile(t, s.dir+"/seed/roundtable-0/keys"),
 		"actfinkey.key": actfinkey.Export(),
 	}}
 	s.configure(`key_file = "keys"`, `key_file = "/secrets/keys"
@@ -164,7 +163,7 @@ encryption_key_file = "/secrets/backup.key"`)
 // testFinalizerWithConfigMap: a node gets both the ConfigMap's lines and its own key, by the guide's command.
 func testFinalizerWithConfigMap(t *testing.T, s *site) {
 	const setting = "max-clients = 77"
-	api := kubeapi.New(t, t.TempDir())
+	api := fakes.NewKubeAPI(t, t.TempDir())
 	api.Put(map[string]string{"config.ini": setting + "\n"})
 	target, err := url.Parse(api.Pod.URL)
 	must(t, err)
@@ -172,24 +171,24 @@ func testFinalizerWithConfigMap(t *testing.T, s *site) {
 	proxy.Transport = prober
 	front := s.server(proxy)
 	front.StartTLS() // with the same certificate as api, which is for example.com
-	s.account = files.Tree(t, api.Pod.Folder)
+	s.account = kit.FileTree(t, api.Pod.Folder)
 	s.dockerFlags = append(s.dockerFlags, "--add-host=example.com:"+s.gateway, "--env=KUBERNETES_SERVICE_HOST=example.com",
 		fmt.Sprint("--env=KUBERNETES_SERVICE_PORT=", front.Listener.Addr().(*net.TCPAddr).Port))
 	s.edit("kustomization.yaml", "# components:", "components:")
 	s.configure(`args = [`, `args = ["--sim-savanna", `)
 	s.up()
 
-	command := regexp.MustCompile(`exec -i \S+ -- roundtable (.*finalizer.*) <`).FindStringSubmatch(files.Read(t, root+"/docs/containers.md"))
+	command := regexp.MustCompile(`exec -i \S+ -- roundtable (.*finalizer.*) <`).FindStringSubmatch(kit.ReadFile(t, root+"/docs/containers.md"))
 	if command == nil {
 		t.Fatal("the guide has no command that gives a pod its finalizer key")
 	}
-	key, err := blskey.Generate(rand.Reader)
+	key, err := finalizer.GenerateKey(rand.Reader)
 	must(t, err)
 	_, err = s.pods[2].try(key.Provider()+"\n", strings.Fields(command[1])...)
 	must(t, err)
 	s.pods[2].exec("rollout", "--wait")
-	ini := func() string { return files.Read(t, s.claimDir("home-roundtable-2")+"/node/config/config.ini") }
-	poll.True(t, patience, "the node has the key", func() bool { return strings.Contains(ini(), key.Public) })
+	ini := func() string { return kit.ReadFile(t, s.claimDir("home-roundtable-2")+"/node/config/config.ini") }
+	kit.AwaitTrue(t, patience, "the node has the key", func() bool { return strings.Contains(ini(), key.Public) })
 	s.until("the next pod is ready", s.replace(2).ready)
 	wantText(t, ini(), key.Public)
 	wantText(t, ini(), setting)

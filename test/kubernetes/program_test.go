@@ -17,7 +17,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/manager"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // environ returns the plain variables of a container's environment.
@@ -107,7 +107,7 @@ func TestHomes(t *testing.T) {
 // sameHome requires exactly the files that init created for a member in its pod, except the configuration.
 func sameHome(t *testing.T, seed, there string) {
 	t.Helper()
-	laidOut, moved := files.Tree(t, seed), files.Tree(t, there)
+	laidOut, moved := kit.FileTree(t, seed), kit.FileTree(t, there)
 	delete(laidOut, "config.toml")               // it is mounted
 	delete(laidOut, "versions/genesis/run.toml") // the manager creates it if missing, with the link to it
 	for name, text := range laidOut {

@@ -17,7 +17,7 @@ import (
 	"k8s.io/pod-security-admission/policy"
 
 	"roundtable/config"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func must(t *testing.T, err error) {
@@ -73,7 +73,7 @@ func TestReader(t *testing.T) {
 		"--cluster", "prod", "--producers", "mybp", "--demo-chain", "--nodeos", "/usr/bin/simnodeos", "--token-dir", "tokens")
 	must(t, os.Rename(filepath.Join(dir, "seed", "reader-0"), filepath.Join(dir, "reader", "seed")))
 	top := filepath.Join(dir, "kustomization.yaml")
-	files.Write(t, top, files.Read(t, top)+"components: [reader]\n")
+	kit.WriteFile(t, top, kit.ReadFile(t, top)+"components: [reader]\n")
 	must(t, b.customize(dir))
 
 	set := objectOf[*appsv1.StatefulSet](t, b, "StatefulSet/reader")
@@ -96,7 +96,7 @@ func TestReader(t *testing.T) {
 	roundtable(t, dir, "init", "--home", there, "--from", filepath.Join(seed, "home"))
 	sameHome(t, filepath.Join(dir, "reader", "seed"), there)
 	settings := objectOf[*corev1.ConfigMap](t, b, "ConfigMap/"+volume(t, pod, "config").ConfigMap.Name)
-	files.Write(t, filepath.Join(there, "config.toml"), settings.Data["config.toml"])
+	kit.WriteFile(t, filepath.Join(there, "config.toml"), settings.Data["config.toml"])
 	c, err := config.Load(filepath.Join(there, "config.toml"), nil, nil)
 	for _, p := range config.Problems(err) {
 		if p.Key != "node.path" { // part of the image
@@ -113,8 +113,8 @@ func TestBackfillJob(t *testing.T) {
 	dir, b := t.TempDir(), built{}
 	must(t, os.CopyFS(dir, os.DirFS(manifests+"/backfill")))
 	plan := roundtable(t, dir, "reader", "plan", "--genesis=https://example.com/a", "50=https://example.com/b", "--stop-block=199")
-	files.Write(t, filepath.Join(dir, "ranges.jsonl"), plan)
-	files.Write(t, filepath.Join(dir, "store.env"), "AWS_ACCESS_KEY_ID=id\n")
+	kit.WriteFile(t, filepath.Join(dir, "ranges.jsonl"), plan)
+	kit.WriteFile(t, filepath.Join(dir, "store.env"), "AWS_ACCESS_KEY_ID=id\n")
 	must(t, b.customize(dir))
 
 	job := objectOf[*batchv1.Job](t, b, "Job/backfill").Spec
@@ -135,7 +135,7 @@ func TestBackfillJob(t *testing.T) {
 	must(t, err)
 	roundtable(t, root, "reader", recording, "--out=store")
 	for name, text := range objectOf[*corev1.ConfigMap](t, b, "ConfigMap/"+volume(t, pod, "plan").ConfigMap.Name).Data {
-		files.Write(t, filepath.Join(root, "plan", name), text)
+		kit.WriteFile(t, filepath.Join(root, "plan", name), text)
 	}
 	var args []string
 	for _, arg := range c.Args {

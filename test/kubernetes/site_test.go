@@ -17,8 +17,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	"roundtable/test/files"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 const patience = 2 * time.Minute
@@ -50,10 +49,10 @@ func buildImage(t *testing.T) string {
 	}
 	dir, image := t.TempDir(), uniqueName()
 	for _, name := range []string{"Dockerfile", ".dockerignore"} {
-		files.Copy(t, filepath.Join(root, name), filepath.Join(dir, name))
+		kit.CopyFiles(t, filepath.Join(root, name), filepath.Join(dir, name))
 	}
 	for _, name := range []string{"roundtable", "simnodeos"} {
-		must(t, os.Symlink(filepath.Join(filepath.Dir(cluster.program), name), filepath.Join(files.Mkdir(t, dir, "bin"), name)))
+		must(t, os.Symlink(filepath.Join(filepath.Dir(cluster.program), name), filepath.Join(kit.Mkdir(t, dir, "bin"), name)))
 	}
 	if out, err := exec.Command("bash", root+"/deploy/image/lay-out.sh", dir+"/bin").CombinedOutput(); err != nil {
 		t.Fatalf("lay-out.sh: %v\n%s", err, out)
@@ -91,11 +90,11 @@ func newSite(t *testing.T, image string) *site {
 
 func (s *site) edit(file, old, replacement string) {
 	s.t.Helper()
-	text := files.Read(s.t, filepath.Join(s.dir, file))
+	text := kit.ReadFile(s.t, filepath.Join(s.dir, file))
 	if !strings.Contains(text, old) {
 		s.t.Fatalf("%s lacks %q", file, old)
 	}
-	files.Write(s.t, filepath.Join(s.dir, file), strings.Replace(text, old, replacement, 1))
+	kit.WriteFile(s.t, filepath.Join(s.dir, file), strings.Replace(text, old, replacement, 1))
 }
 
 // configure edits every member's config.toml.
@@ -157,7 +156,7 @@ func (s *site) down() {
 
 func (s *site) until(what string, check func() error) {
 	s.t.Helper()
-	poll.Until(s.t, patience, what, check)
+	kit.Await(s.t, patience, what, check)
 }
 
 // awaitSignature waits until a member's node adds a block to its ledger.
@@ -172,7 +171,7 @@ func (s *site) awaitSignature() {
 		return sum
 	}
 	before := size()
-	poll.True(s.t, patience, "a member signs", func() bool { return size() > before })
+	kit.AwaitTrue(s.t, patience, "a member signs", func() bool { return size() > before })
 }
 
 // server returns an unstarted server that the pods can reach.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/drill"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 	"roundtable/test/box"
 )

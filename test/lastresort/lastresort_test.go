@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -37,9 +37,9 @@ func awaitMetric(b *box.Box, m *drill.Member, name string, want float64, labels 
 // configure turns the last resort on from a member's next start.
 func configure(b *box.Box, m *drill.Member, api, chainID string, key *k1.PrivateKey) {
 	b.T.Helper()
-	files.Write(b.T, filepath.Join(m.Home, "unreg.key"), key.Export())
+	kit.WriteFile(b.T, filepath.Join(m.Home, "unreg.key"), key.Export())
 	file := filepath.Join(m.Home, "config.toml")
-	files.Write(b.T, file, files.Read(b.T, file)+fmt.Sprintf(`
+	kit.WriteFile(b.T, file, kit.ReadFile(b.T, file)+fmt.Sprintf(`
 [last_resort]
 missed_rounds = %d
 apis = [%q]
@@ -94,12 +94,12 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	if !api.unregistered.Load() {
 		t.Error("the producer is still registered")
 	}
-	log := files.Read(t, filepath.Join(lonely.Home, "manager.log"))
+	log := kit.ReadFile(t, filepath.Join(lonely.Home, "manager.log"))
 	if !strings.Contains(log, "sent unregprod") || strings.Contains(log, key.Export()) {
 		t.Error("the log must tell of unregprod, and must not have the key")
 	}
 	box.Eventually(t, time.Minute, "the member sees the effect", func(context.Context) error {
-		if !strings.Contains(files.Read(t, filepath.Join(lonely.Home, "manager.log")), "the producer is unregistered") {
+		if !strings.Contains(kit.ReadFile(t, filepath.Join(lonely.Home, "manager.log")), "the producer is unregistered") {
 			return errors.New("it has not logged that the producer is unregistered")
 		}
 		return nil

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"roundtable/chain/k1"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 )
 

@@ -7,7 +7,7 @@ const (
 )
 
 const (
-	backupPkg   = "manager/nodebackup"
+	backupPkg   = "backup/runner"
 	asideFile   = backupPkg + "/internal/nodedata/aside.go"
 	rescueFile  = backupPkg + "/rescue.go"
 	chooseFile  = backupPkg + "/internal/startplan/choose.go"

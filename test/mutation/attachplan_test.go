@@ -9,7 +9,7 @@ const (
 func planMutant(name, guard, file, old, mutated, test, world string) mutant {
 	return mutant{
 		name: name, guard: guard, file: "attach/" + file, edits: []string{old, mutated},
-		pkg: "attach", by: []string{test}, world: world,
+		pkg: "node/attach", by: []string{test}, world: world,
 	}
 }
 

@@ -27,7 +27,7 @@ var _ = register(
 		world: "the holder signs a slot that the next leader grants to another member",
 	},
 	mutant{
-		name: "holder: trusts an answer of another epoch", guard: answers, file: "internal/feature/leaseanswer/leaseanswer.go",
+		name: "holder: trusts an answer of another epoch", guard: answers, file: "fsm/lease_answer.go",
 		edits: []string{"answer.Open() && answer.Epoch == applied.Epoch &&", "answer.Open() &&"},
 		pkg:   "fsm/model", by: []string{"TestNoSlotIsSignedTwice"},
 		world: "a holder that gets the lease back signs the slots of the holder in between",

@@ -8,33 +8,33 @@ const (
 // The guards that keep a finalizer key with one host.
 var _ = register(
 	mutant{
-		name: "updater: starts the node with a brought key", guard: oneVoter, file: "manager/nodeupdate/start.go",
+		name: "updater: starts the node with a brought key", guard: oneVoter, file: "node/update/start.go",
 		edits: []string{"u.permittedConfig().build(", "u.adopted.build("},
-		pkg:   "manager/nodeupdate", by: []string{"TestWhichKeysANodeStartsWith"},
+		pkg:   "node/update", by: []string{"TestWhichKeysANodeStartsWith"},
 		world: "a new member votes beside the old producer, with the same key",
 	},
 	mutant{
-		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "internal/feature/finalizerkey/watch.go",
+		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "node/finalizer/watch.go",
 		edits: []string{"return votesHidden", "return keySilent"},
-		pkg:   "internal/feature/finalizerkey", by: []string{"TestWatch"},
+		pkg:   "node/finalizer", by: []string{"TestWatch"},
 		world: "a second node votes with our key just when the chain has no quorum",
 	},
 	mutant{
-		name: "updater: offers a configuration without the key", guard: keyStays, file: "manager/nodeupdate/ondisk.go",
+		name: "updater: offers a configuration without the key", guard: keyStays, file: "node/update/ondisk.go",
 		edits: []string{"u.checkRemovedKeys(local); err != nil", "u.checkRemovedKeys(local); false && err != nil"},
-		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
+		pkg:   "node/update", by: []string{"TestATemplateWithoutTheNodesKey"},
 		world: "a new nodeos.ini ends our vote",
 	},
 	mutant{
-		name: "updater: retires the active key", guard: keyStays, file: "manager/nodeupdate/removedkeys.go",
+		name: "updater: retires the active key", guard: keyStays, file: "node/update/removedkeys.go",
 		edits: []string{"else if !active {", "else if !active || known {"},
-		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
+		pkg:   "node/update", by: []string{"TestATemplateWithoutTheNodesKey"},
 		world: "a rollout ends our vote before another key is active",
 	},
 	mutant{
-		name: "updater: frees a key while its node is down", guard: oneVoter, file: "manager/nodeupdate/broughtkeys.go",
+		name: "updater: frees a key while its node is down", guard: oneVoter, file: "node/update/broughtkeys.go",
 		edits: []string{"if sampleErr != nil || ", "if sampleErr == nil && "},
-		pkg:   "manager/nodeupdate", by: []string{"TestResetFreesNoKeyWhileTheNodeIsDown"},
+		pkg:   "node/update", by: []string{"TestResetFreesNoKeyWhileTheNodeIsDown"},
 		world: "finalizer reset starts a second voter beside the old producer",
 	},
 )

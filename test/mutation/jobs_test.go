@@ -10,8 +10,8 @@ const (
 	jobDoubted   = "a missing record is no proof [J6]"
 	jobOutage    = "a log is not believed across an outage [J7]"
 
-	jobPlanner = "internal/feature/jobs/schedule"
-	jobActions = "manager/internal/jobs/action"
+	jobPlanner = "jobs/schedule"
+	jobActions = "jobs/action"
 )
 
 var _ = register(
@@ -114,7 +114,7 @@ var _ = register(
 	mutant{
 		name: "job: finalizing forgets an outage", guard: jobOutage, file: "fsm/job_outage.go",
 		edits: []string{"if s.Continuity.At == 0 {", "if false {"},
-		pkg:   "manager/internal/jobs/action", by: []string{"TestAFiringThatFellDueInAnOutage"},
+		pkg:   "jobs/action", by: []string{"TestAFiringThatFellDueInAnOutage"},
 		world: "hosts are put back, the upgrade is finalized, and a transfer is paid again",
 	},
 	mutant{
@@ -131,8 +131,8 @@ var _ = register(
 	},
 	mutant{
 		name: "job: a search with a hole lets a transaction expire", guard: jobActsOnce,
-		file: "manager/internal/jobs/action/settle.go", edits: []string{"case d.expired() && d.firstMissing != 0:", "case false:"},
-		pkg: "manager/internal/jobs/action", by: []string{"TestANodeWithoutABlockLog"},
+		file: "jobs/action/settle.go", edits: []string{"case d.expired() && d.firstMissing != 0:", "case false:"},
+		pkg: "jobs/action", by: []string{"TestANodeWithoutABlockLog"},
 		world: "a node without a block log misses the block with the transfer, and sends it again",
 	},
 	mutant{

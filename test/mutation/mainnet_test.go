@@ -9,13 +9,13 @@ const (
 var _ = register(
 	caughtIn("node/gate", "TestAdoptionTrustsOnlyWholeLines", adoption, "gate: adopts a pipe as if a line began",
 		"node/gate/frame.go", "open: true, full: true, ", "", "a peer chooses the slot of the first request"),
-	caughtIn("internal/feature/keeper", "TestTheKeeperReadsOnlyBetweenManagers", adoption, "keeper: reads beside the gate",
-		"internal/feature/keeper/node.go", "n.stopDraining()\n\treturn n.pipes", "return n.pipes",
+	caughtIn("node/keeper", "TestTheKeeperReadsOnlyBetweenManagers", adoption, "keeper: reads beside the gate",
+		"node/keeper/node.go", "n.stopDraining()\n\treturn n.pipes", "return n.pipes",
 		"the gate misses an announcement, and signs for the slot before"),
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: allows two turns", "fsm/snapshot_pause.go",
 		"if s.SnapshotPause.Active(at) {", "if false {", "both standbys write a snapshot at once"),
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: lets the holder halt", "fsm/snapshot_pause.go",
 		"if beginsLongPause &&", "if false && beginsLongPause &&", "the holder misses its windows for a snapshot"),
-	caughtIn("cluster/control/operations", "TestAStopWaitsItsTurn", oneStandstill, "leader: stops a node during a turn",
-		"cluster/control/operations/snapshot_pause.go", "p.hasSnapshotLock(id) || (halted", "(halted", "no standby is left"),
+	caughtIn("cluster/operations", "TestAStopWaitsItsTurn", oneStandstill, "leader: stops a node during a turn",
+		"cluster/operations/snapshot_pause.go", "p.hasSnapshotLock(id) || (halted", "(halted", "no standby is left"),
 )

@@ -5,7 +5,7 @@
 // itself (by GOFLAGS); the tree is never changed, and the code contains no hooks for it. Read table_test.go (the definition of a mutant)
 // first; lease_test.go, gate_test.go and control_test.go contain the mutants by layer, run_test.go runs them and report_test.go writes the table.
 //
-// Not removed here: the manager's pause at the very moment of a refusal (manager/localnode/node.go), which no test can tell from the pause by the
+// Not removed here: the manager's pause at the very moment of a refusal (node/local/node.go), which no test can tell from the pause by the
 // next look of a controller; the refusal of a request while nodeos floods its log (node/gate, 8,192 packets without a pause); and [S6], [S7], [S9] and
 // [S10], which have their own tests.
 //

@@ -28,9 +28,9 @@ var _ = register(
 		world: "the manual's way to start from a snapshot takes the history away",
 	},
 	mutant{
-		name: "history: an unreadable log is none", guard: historyStays, file: "internal/antelope/nodehistory/read.go",
+		name: "history: an unreadable log is none", guard: historyStays, file: "chain/nodefiles/history_read.go",
 		edits: []string{"case errors.Is(err, errNoBlocks):", "case errors.Is(err, errNoBlocks), err != nil:"},
-		pkg:   "internal/antelope/nodehistory", by: []string{"TestRead"},
+		pkg:   "chain/nodefiles", by: []string{"TestRead"},
 		world: "a history with a damaged header is set aside",
 	},
 )

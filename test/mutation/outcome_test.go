@@ -16,7 +16,7 @@ func caughtIn(pkg, test, guard, name, file, old, changed, world string) mutant {
 
 var _ = register(
 	inControl(byOutcome, "holder: ignores a damaged window", "lease_lost_blocks.go",
-		"if total <= slotloss.Tolerated {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
+		"if total <= health.ToleratedLoss {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
 	inControl(byOutcome, "holder: gives way to a member that did no better", "lease_lost_blocks.go",
 		"lost[id] < lost", "lost[id] <= lost", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
 	inControl(byOutcome, "holder: believes one standby", "lease_lost_blocks.go",
@@ -45,7 +45,7 @@ var _ = register(
 		"TestAForkWithANeighborIsNotTheHoldersFault", "a late neighbor moves the lease"),
 
 	caughtIn("fsm/model", "TestOnlyOneSideOfARecoveryBegins", takesTurns, "fence: both sides use the same window",
-		"internal/feature/fence/fence.go", "Side(first/c.Round%2) == side && ", "", "both sign the next one"),
+		"cluster/control/recovery_turns.go", "Side(first/c.Round%2) == side && ", "", "both sign the next one"),
 	caughtIn("test/sim", "TestTheFenceWhileVotedOut", takesTurns, "survivor: waits only for a time",
 		"cluster/control/lease_outside_producer.go", "return m.turnWaitReason(s, n, now)", `return ""`, "12 slots are signed twice"),
 	caughtIn("test/sim", "TestASlowDiskStillElects", byDeeds, "member: elections do not back off",

@@ -7,8 +7,8 @@ const plantedRegression = "regressions that the fast tier must catch"
 var _ = register(
 	mutant{
 		name: "regression: the manager's gate does not wait", guard: plantedRegression,
-		file: "manager/localnode/node.go", edits: []string{"Patience: leaseWaitTimeout,", ""},
-		pkg: "manager/localnode", by: []string{"TestTheGateWaitsForAnExtension"},
+		file: "node/local/node.go", edits: []string{"Patience: leaseWaitTimeout,", ""},
+		pkg: "node/local", by: []string{"TestTheGateWaitsForAnExtension"},
 		world: "each election and each late extension costs slots [L4]",
 	},
 	mutant{

@@ -15,21 +15,21 @@ var rollingMutants = []mutant{
 		world: "a leader that is replaced in the middle of a handoff has its target's node stopped: nobody produces",
 	},
 	{
-		name: "member: stops its node though it holds the lease", guard: neverHolder, file: "cluster/control/operations/step_runner.go",
+		name: "member: stops its node though it holds the lease", guard: neverHolder, file: "cluster/operations/step_runner.go",
 		edits: []string{"case s.Lease.Open() && s.Lease.Holder == c.id && ", "case false && "},
-		pkg:   "cluster/control/operations", by: []string{"TestANodeIsStoppedOnlyWhenItIsFree"},
+		pkg:   "cluster/operations", by: []string{"TestANodeIsStoppedOnlyWhenItIsFree"},
 		world: "a failover comes to a member between the entry that has its node stopped and the stop: nobody produces for the time of a restart",
 	},
 	{
-		name: "member: stops its node though its gate signs", guard: neverHolder, file: "cluster/control/operations/step_runner.go",
+		name: "member: stops its node though its gate signs", guard: neverHolder, file: "cluster/operations/step_runner.go",
 		edits: []string{"case g.Permitted > g.Closed:", "case false && g.Permitted > g.Closed:"},
-		pkg:   "cluster/control/operations", by: []string{"TestANodeIsStoppedOnlyWhenItIsFree"},
+		pkg:   "cluster/operations", by: []string{"TestANodeIsStoppedOnlyWhenItIsFree"},
 		world: "the source of a handoff is stopped before its gate has heard of the handoff: its last block may never leave it",
 	},
 	{
-		name: "member: stops its node for a step that is over", guard: neverHolder, file: "cluster/control/operations/step_runner.go",
+		name: "member: stops its node for a step that is over", guard: neverHolder, file: "cluster/operations/step_runner.go",
 		edits: []string{"case !j.isCurrentStepOf(o) || part.Member != c.id:", "case false && part.Member != c.id:"},
-		pkg:   "cluster/control/operations", by: []string{"TestNoNodeIsStoppedForAStepThatIsOver"},
+		pkg:   "cluster/operations", by: []string{"TestNoNodeIsStoppedForAStepThatIsOver"},
 		world: "a member that was frozen stops its node for an operation that has ended meanwhile, beside the next one",
 	},
 	{

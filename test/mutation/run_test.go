@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/sample"
+	"roundtable/test/kit"
 )
 
 // limit is the time limit for the tests to fail, including the build.
@@ -50,7 +50,7 @@ func TestMutants(t *testing.T) {
 	selected := slices.DeleteFunc(mutants(), func(m mutant) bool {
 		return only != nil && !only.MatchString(m.name) && !only.MatchString(m.guard)
 	})
-	selected = sample.Of(t, "mutants", selected)
+	selected = kit.Sample(t, "mutants", selected)
 	findings := make([]finding, len(selected))
 	t.Cleanup(func() { summarize(t, findings, which == "write") }) // after the parallel subtests
 	sound := map[string]func() error{}                             // runs a package's tests without a mutant, once
@@ -186,7 +186,7 @@ func suite(t *testing.T, m mutant, overlay string) (result, error) {
 	if overlay != "" { // not an argument, because a test that builds binaries must build the mutant
 		flags += " -overlay=" + overlay
 	}
-	c.Env = append(c.Env, "GOFLAGS="+strings.TrimSpace(flags), sample.Variable+"=")
+	c.Env = append(c.Env, "GOFLAGS="+strings.TrimSpace(flags), kit.SampleVariable+"=")
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // also ends the tests' processes
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	since := time.Now()

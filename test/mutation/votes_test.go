@@ -65,15 +65,15 @@ var _ = register(
 		world: "as above: nodeos never gets to pause itself",
 	},
 	mutant{
-		name: "votes: an older record is accepted", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
+		name: "votes: an older record is accepted", guard: recordOfVote, file: "node/update/votes.go",
 		edits: []string{"!old.NotFound && last[key] >= old.Slot)", "!old.NotFound && last[key] > 0)"},
-		pkg:   "manager/nodeupdate", by: []string{"TestVotes"},
+		pkg:   "node/update", by: []string{"TestVotes"},
 		world: "a node that was restored from a disk image votes against itself",
 	},
 	mutant{
-		name: "votes: the node starts anyway", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
+		name: "votes: the node starts anyway", guard: recordOfVote, file: "node/update/votes.go",
 		edits: []string{"reason, _ := u.votes.lostReason(layout, keys)\n\tif", "reason := \"\"\n\tif"},
-		pkg:   "manager/nodeupdate", by: []string{"TestANodeWithoutItsVotes"},
+		pkg:   "node/update", by: []string{"TestANodeWithoutItsVotes"},
 		world: "a node without safety.dat makes a new one, and may vote against itself",
 	},
 )

@@ -18,15 +18,14 @@ import (
 	"go.uber.org/goleak"
 
 	"roundtable/chain"
-	"roundtable/cluster/control/operations"
+	"roundtable/chain/k1"
+	"roundtable/cluster/operations"
 	"roundtable/config"
-	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/gate"
-	"roundtable/node/k1"
+	"roundtable/node/local"
 	"roundtable/test/binaries"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // Must fails the test if there is an error.
@@ -76,7 +75,7 @@ type Rig struct {
 	T   *testing.T
 	Cfg *config.Config
 	Bin string // path of simnodeos
-	*localnode.Node
+	*local.Node
 	OpenHome func() error            // opens the home and sets Node, like a manager's start, without running the node
 	Beside   []func(context.Context) // functions that run next to the node
 	End      func()                  // ends what RunNode started
@@ -95,7 +94,7 @@ func New(t *testing.T) *Rig {
 	r := &Rig{T: t}
 	home := t.TempDir()
 	r.Bin = Must[string](t)(simnodeos())
-	r.Cfg = Config(home, r.Bin, loopback.Address(t), loopback.Address(t))
+	r.Cfg = Config(home, r.Bin, kit.LoopbackAddress(t), kit.LoopbackAddress(t))
 	key := Must[*k1.PrivateKey](t)(k1.Generate(rand.Reader))
 	r.File("genesis.json", fmt.Sprintf(`{"initial_timestamp": %q, "initial_key": %q}`, time.Now().UTC().Truncate(time.Second).Format("2006-01-02T15:04:05.000"), key.Public()))
 	r.File("keys", key.Export()+"\n")
@@ -193,7 +192,7 @@ func (r *Rig) Alarm(name, subject, text string) {
 func (r *Rig) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(r, nil)) }
 
 // Deaf disables the callbacks for a node's blocks.
-func Deaf(n *localnode.Node) {
+func Deaf(n *local.Node) {
 	n.Saw, n.Mismatch, n.Heard = func(chain.Block, string) {}, func(chain.Block, string, string) {}, func(chain.Block, string) {}
 }
 
@@ -201,7 +200,7 @@ func Deaf(n *localnode.Node) {
 func (r *Rig) RunNode() {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func(n *localnode.Node, beside []func(context.Context)) {
+	go func(n *local.Node, beside []func(context.Context)) {
 		err := n.Run(ctx, beside...)
 		n.Close()
 		ended <- err
@@ -243,13 +242,13 @@ const Patience = 2 * time.Minute
 // Until waits for a condition of the node's process.
 func (r *Rig) Until(what string, is func() bool) {
 	r.T.Helper()
-	poll.Watch(r.T, Patience, what, r.Supervisor.Watch, func(node.Status) bool { return is() })
+	kit.Watch(r.T, Patience, what, r.Supervisor.Watch, func(node.Status) bool { return is() })
 }
 
 // Await waits for a condition of a node's version and configuration.
 func Await(t *testing.T, h operations.NodeUpdater, what string, is func(v operations.UpdaterView) bool) operations.UpdaterView {
 	t.Helper()
-	return poll.Watch(t, Patience, what, func() (operations.UpdaterView, <-chan struct{}) {
+	return kit.Watch(t, Patience, what, func() (operations.UpdaterView, <-chan struct{}) {
 		changed := h.Changed() // first, so that no change is lost
 		return h.View(), changed
 	}, is)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"roundtable/internal/feature/alert"
+	"roundtable/api/alert"
 )
 
 // series are samples by name and labels, in promtool's notation: "1x20" is 1 followed by twenty more, "0+2x20" grows.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
-	"roundtable/logkey"
+	"roundtable/drill/stall"
+	"roundtable/internal/logkey"
 	"roundtable/test/box"
 )
 
@@ -32,10 +32,10 @@ type logged struct {
 func (l logged) has(key string, value any) bool { return l.attrs[key] == value }
 
 // period returns the time of the line, extended into the past by how late the line may follow its cause.
-func (l logged) period(t *testing.T, delay time.Duration) excuse.Period {
+func (l logged) period(t *testing.T, delay time.Duration) stall.Period {
 	t.Helper()
 	at := box.ParseTime(t, fmt.Sprint(l.attrs["time"]))
-	return excuse.Period{From: at.Add(-delay), To: at}
+	return stall.Period{From: at.Add(-delay), To: at}
 }
 
 // parseJSON parses a line and refuses repeated keys, because the second one would hide the first.
@@ -119,7 +119,7 @@ const some = -1
 func (b *sandbox) said(t *testing.T, since mark, wants ...want) {
 	t.Helper()
 	var logs map[string][]logged
-	count := func(w want) (events []excuse.Period, lines string) {
+	count := func(w want) (events []stall.Period, lines string) {
 		for _, l := range logs[w.member] {
 			if l.msg == w.msg {
 				lines += "\n" + l.text
@@ -161,7 +161,7 @@ func logReference(t *testing.T) []byte {
 
 // TestKeysAreTold requires every key of package logkey in the reference.
 func TestKeysAreTold(t *testing.T) {
-	code, err := os.ReadFile("../../logkey/logkey.go")
+	code, err := os.ReadFile("../../internal/logkey/logkey.go")
 	box.Must(t, err)
 	keys := regexp.MustCompile(`= "([a-z_]+)"`).FindAllSubmatch(code, -1)
 	if len(keys) < 10 {
@@ -273,7 +273,7 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 	at := b.mark()
 	box.AwaitSlot(drill.SlotNow() + slots)
 	for id, list := range b.logs(at.lines) {
-		var troubles []excuse.Period
+		var troubles []stall.Period
 		for _, l := range list {
 			switch {
 			case l.level == "DEBUG":
@@ -282,7 +282,7 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 			case l.part == "raft" || l.part == "cluster" || l.part == "gossip":
 				troubles = append(troubles, l.period(t, 0))
 			default:
-				box.ErrorUnlessStalledAt(t, []excuse.Period{l.period(t, box.WindowTime)}, "%s says in plain production: %s", id, l.text)
+				box.ErrorUnlessStalledAt(t, []stall.Period{l.period(t, box.WindowTime)}, "%s says in plain production: %s", id, l.text)
 			}
 		}
 		if limit := int(slots) / 4; len(troubles) > limit {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/api/status"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 	"roundtable/test/box"
 )

@@ -19,9 +19,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // deployed is the folder of the tested files.
@@ -30,7 +30,7 @@ const deployed = "../../deploy"
 // tool finds a program of Debian's package prometheus. If it is missing, the test is skipped, except in CI.
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	return tools.Find(t, name, "prometheus")
+	return kit.FindTool(t, name, "prometheus")
 }
 
 type ruleFile struct {
@@ -281,7 +281,7 @@ func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 }
 
 // onsets returns, for each series of an alert that has fired, the period in which its cause began.
-func (p *prometheus) onsets(t *testing.T, name string) (periods []excuse.Period) {
+func (p *prometheus) onsets(t *testing.T, name string) (periods []stall.Period) {
 	t.Helper()
 	data, err := p.get(t.Context(), "/api/v1/query", url.Values{"query": {`ALERTS{alertstate="firing",alertname="` + name + `"}[1h]`}})
 	box.Must(t, err)
@@ -294,7 +294,7 @@ func (p *prometheus) onsets(t *testing.T, name string) (periods []excuse.Period)
 		box.Must(t, err)
 		fired := time.UnixMilli(int64(1000 * seconds))
 		const lag = 2 * time.Second // one scrape and one evaluation
-		periods = append(periods, excuse.Period{From: fired.Add(-longFor - lag), To: fired})
+		periods = append(periods, stall.Period{From: fired.Add(-longFor - lag), To: fired})
 	}
 	return periods
 }

@@ -16,9 +16,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"roundtable/internal/feature/alert"
+	"roundtable/api/alert"
 	"roundtable/test/box"
-	"roundtable/test/tools"
+	"roundtable/test/kit"
 )
 
 // promtool runs promtool, which must succeed.
@@ -58,7 +58,7 @@ func (b *sandbox) lintMetrics(t *testing.T) {
 
 // TestDeployedFiles checks the deployed files with promtool, together with the secrets that the configuration names.
 func TestDeployedFiles(t *testing.T) {
-	tools.NeedOption(t, "--lint-fatal", tool(t, "promtool"), "check", "rules")
+	kit.NeedToolOption(t, "--lint-fatal", tool(t, "promtool"), "check", "rules")
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(deployed, "prometheus"))); err != nil {
 		t.Fatal(err)

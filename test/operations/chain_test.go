@@ -12,9 +12,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // stageBlocks is enough time to stage a version on a busy machine: each member starts nodeos four times for its trials.
@@ -48,7 +48,7 @@ func TestTheChainSaysWhen(t *testing.T) {
 	features, table := filepath.Join(b.Dir, "features"), filepath.Join(b.Dir, "table")
 	b.AddNodeArgs(func(*drill.Member) []string { return []string{"--sim-feature-file", features, "--sim-table", table} })
 	const row = `{"code":"vote","scope":"vote","table":"version","key":"1","row":{"id":1,"tag":"%s"}}` + "\n"
-	files.Write(t, table, fmt.Sprintf(row, "none"))
+	kit.WriteFile(t, table, fmt.Sprintf(row, "none"))
 	b.up()
 	for _, c := range []struct {
 		name    string
@@ -57,10 +57,10 @@ func TestTheChainSaysWhen(t *testing.T) {
 		says    string
 	}{
 		{name: "a protocol feature", trigger: wire.UpgradeRequest{Feature: "BLS_PRIMITIVES2"},
-			pull: func(t *testing.T) { files.Write(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
+			pull: func(t *testing.T) { kit.WriteFile(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
 		{name: "a row", trigger: wire.UpgradeRequest{
 			Row: &wire.TableRow{Code: "vote", Scope: "vote", Table: "version", Key: "1", Field: "tag", Value: "next"}},
-			pull: func(t *testing.T) { files.Write(t, table, fmt.Sprintf(row, "next")) }, says: "tag"},
+			pull: func(t *testing.T) { kit.WriteFile(t, table, fmt.Sprintf(row, "next")) }, says: "tag"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)
@@ -144,7 +144,7 @@ func TestHardFork(t *testing.T) {
 	if counted := r.Missed.Total - len(elsewhere); lost == 0 || lost != counted {
 		t.Errorf("the chain lacks %d slots at the fork, the checker counts %d", lost, counted)
 	}
-	if lost > 40 && len(box.Unexcused(t, excuse.Range(last+1, next-1))) > 40 {
+	if lost > 40 && len(box.Unexcused(t, stall.Range(last+1, next-1))) > 40 {
 		t.Errorf("%d slots were lost", lost)
 	}
 }

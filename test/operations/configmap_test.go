@@ -13,9 +13,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
 	"roundtable/test/box"
-	"roundtable/test/kubeapi"
+	"roundtable/test/fakes"
 )
 
 // inPod marks the process of TestConfigMap that has a service account where Kubernetes mounts it.
@@ -50,7 +50,7 @@ func TestConfigMap(t *testing.T) {
 	account := filepath.Join(run, "secrets/kubernetes.io/serviceaccount")
 	box.Must(t, unix.Mount("tmpfs", run, "tmpfs", 0, ""))
 	box.Must(t, os.MkdirAll(account, 0o700))
-	s := kubeapi.New(t, account)
+	s := fakes.NewKubeAPI(t, account)
 	host, port, _ := strings.Cut(strings.TrimPrefix(s.Pod.URL, "https://"), ":")
 	t.Setenv("KUBERNETES_SERVICE_HOST", host)
 	t.Setenv("KUBERNETES_SERVICE_PORT", port)

@@ -12,7 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // upgrades is a section of config.toml.
@@ -28,7 +28,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 	dir := t.TempDir()
 	allowed := filepath.Join(dir, "allowed")
 	hook := filepath.Join(dir, "hook")
-	files.WriteMode(t, hook, "#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n", 0o755)
+	kit.WriteFileMode(t, hook, "#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n", 0o755)
 	b.Configure(nil, func(*drill.Member) string {
 		return upgrades("auto_install = true", fmt.Sprintf("source = %q", s.source()), fmt.Sprintf("hook = %q", hook))
 	})
@@ -96,7 +96,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 		t.Errorf("the archive left its folder: %v %v", found, err)
 	}
 	// Without an error it succeeds, with a download from the same server.
-	files.Write(t, allowed, "")
+	kit.WriteFile(t, allowed, "")
 	o := b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: "v2.0.1"}), 2*endTime)
 	if text := box.OperationText(o); !strings.Contains(text, sum(plain("v2.0.1"))) {
 		t.Errorf("the checksum is not shown: %s", text)

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
+	"roundtable/chain/nodefiles"
 	"roundtable/drill"
-	"roundtable/internal/antelope/nodehistory"
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 var historyArgs = []string{"--plugin=eosio::state_history_plugin", "--trace-history", "--chain-state-history"}
@@ -46,7 +46,7 @@ func (b *sandbox) awaitWholeLogs(keeper *drill.Member) {
 				return fmt.Errorf("%s: got the blocks %d to %d, want 1 to %d", m.ID, c.First, c.Last, head)
 			}
 		}
-		history := node.HistoryOf(nodehistory.Load(filepath.Join(keeper.Home, "node", "config"), dataOf(keeper), "", historyArgs))
+		history := node.HistoryOf(nodefiles.LoadHistorySetup(filepath.Join(keeper.Home, "node", "config"), dataOf(keeper), "", historyArgs))
 		if !history.Fit.Has(2) || !history.Fit.Has(head) {
 			return fmt.Errorf("got the state history %+v, want one from block 2 to %d", history, head)
 		}
@@ -96,13 +96,13 @@ func TestAPowerLossKeepsTheLogs(t *testing.T) {
 		"blocks/blocks.log": 900, "blocks/blocks.index": 32, "state-history/trace_history.index": 8,
 	} {
 		path := box.DataPath(keeper, name)
-		content := []byte(files.Read(t, path))
+		content := []byte(kit.ReadFile(t, path))
 		clear(content[max(len(content)-zeros, 0):]) // a split log may have just begun a new file
-		files.Write(t, path, content)
+		kit.WriteFile(t, path, content)
 	}
 	box.Must(t, b.StartMember(keeper))
 	b.awaitWholeLogs(keeper)
-	if log := files.Read(t, filepath.Join(keeper.Home, "manager.log")); !strings.Contains(log, "up with a new state") {
+	if log := kit.ReadFile(t, filepath.Join(keeper.Home, "manager.log")); !strings.Contains(log, "up with a new state") {
 		t.Error("got no rebuild from the snapshot, want one")
 	}
 	b.CheckSlots(false)

@@ -14,7 +14,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -31,7 +31,7 @@ func withTemplates(t *testing.T, setting string) *sandbox {
 	b := layOut(t, drill.Options{})
 	for _, m := range b.Members {
 		box.Must(t, os.Mkdir(filepath.Dir(template(m)), 0o700))
-		files.Write(t, template(m), "# nothing yet\n")
+		kit.WriteFile(t, template(m), "# nothing yet\n")
 	}
 	b.Configure(func(m *drill.Member) string { return fmt.Sprintf("config_template = %q\n", template(m)) },
 		func(*drill.Member) string { return upgrades(setting) })
@@ -70,7 +70,7 @@ func (b *sandbox) patch(p wire.ConfigPatch) {
 func (b *sandbox) has(line string) (ids []string) {
 	b.T.Helper()
 	for _, m := range b.Members {
-		if strings.Contains(files.Read(b.T, filepath.Join(m.Home, "node", "config", "config.ini")), line) {
+		if strings.Contains(kit.ReadFile(b.T, filepath.Join(m.Home, "node", "config", "config.ini")), line) {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -98,7 +98,7 @@ func (b *sandbox) allOf(o wire.Operation, before baseline, line string) {
 // rename replaces a file like an editor: by renaming another one.
 func rename(t *testing.T, file, text string) {
 	t.Helper()
-	files.Write(t, file+".swp", setup.Template(file, text))
+	kit.WriteFile(t, file+".swp", setup.Template(file, text))
 	box.Must(t, os.Rename(file+".swp", file))
 }
 
@@ -193,7 +193,7 @@ func TestMountedConfig(t *testing.T) {
 		t.Helper()
 		dir := filepath.Join(folder(m), version)
 		box.Must(t, os.MkdirAll(dir, 0o700))
-		files.Write(t, filepath.Join(dir, "config.ini"), setup.Template(filepath.Join(folder(m), "config.ini"), text))
+		kit.WriteFile(t, filepath.Join(dir, "config.ini"), setup.Template(filepath.Join(folder(m), "config.ini"), text))
 		box.Must(t, os.Symlink(version, filepath.Join(folder(m), "..data_tmp")))
 		box.Must(t, os.Rename(filepath.Join(folder(m), "..data_tmp"), filepath.Join(folder(m), "..data")))
 	}

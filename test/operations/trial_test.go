@@ -14,7 +14,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // round is the length of the schedule in these tests.
@@ -47,7 +47,7 @@ func newPackaged(t *testing.T) packaged {
 
 // install replaces the program as a package manager does.
 func (p packaged) install(script string) {
-	files.WriteMode(p.T, p.path+".new", script, 0o755)
+	kit.WriteFileMode(p.T, p.path+".new", script, 0o755)
 	box.Must(p.T, os.Rename(p.path+".new", p.path))
 }
 

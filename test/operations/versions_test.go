@@ -17,7 +17,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // The two versions on every member (drill.Options.Versions).
@@ -52,8 +52,8 @@ func (b *sandbox) lay(m *drill.Member, tag, script string) {
 	b.T.Helper()
 	dir := filepath.Join(m.Home, "versions", tag)
 	box.Must(b.T, os.MkdirAll(dir, 0o700))
-	files.WriteMode(b.T, filepath.Join(dir, "nodeos"), script, 0o755)
-	files.Write(b.T, filepath.Join(dir, "run.toml"), fmt.Sprintf("name = %q\n[node]\nbinary = \"nodeos\"\n", tag))
+	kit.WriteFileMode(b.T, filepath.Join(dir, "nodeos"), script, 0o755)
+	kit.WriteFile(b.T, filepath.Join(dir, "run.toml"), fmt.Sprintf("name = %q\n[node]\nbinary = \"nodeos\"\n", tag))
 }
 
 // layAll installs it on all members.

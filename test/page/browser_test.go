@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // browser is a headless Chromium, driven over the WebDriver protocol.
@@ -183,7 +183,7 @@ func scriptCall(script string, args []any) any {
 // await polls until check returns "".
 func (b *browser) await(what string, check func() string) {
 	b.t.Helper()
-	poll.Until(b.t, timeout, what, func() error {
+	kit.Await(b.t, timeout, what, func() error {
 		if wrong := check(); wrong != "" {
 			return errors.New(wrong)
 		}

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/memberhost"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )
@@ -49,7 +49,7 @@ func differs(s screenState, o drill.Overview) string {
 	where := holder
 	for _, m := range o.Members {
 		if m.ID == holder {
-			where += " (" + memberhost.Of(m.API, m.Raft) + ")"
+			where += " (" + status.HostOf(m.API, m.Raft) + ")"
 		}
 	}
 	headlines := []string{"Producing on " + where + "."}

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/web"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/web"
 )
 
 // fakeServer serves the page with fixed responses, for states that are hard to reach with a real cluster. Its time

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // The headlines, and the summary of a healthy cluster.
@@ -95,7 +95,7 @@ func TestDurationsAreFormattedAsInGo(t *testing.T) {
 	for _, ms := range []int64{-5, 0, 1, 999, 1000, 59_999, 60_000, 3_599_999, 3_659_999, 3_660_000, 89_999_999, 90_000_000} {
 		var got string
 		b.eval(`return import('./page/clock.js').then(m => m.formatDuration(arguments[0]))`, &got, ms)
-		if want := meter.FormatDuration(time.Duration(ms) * time.Millisecond); got != want {
+		if want := textutil.FormatDuration(time.Duration(ms) * time.Millisecond); got != want {
 			t.Errorf("%d ms: got %q, want %q", ms, got, want)
 		}
 	}
@@ -107,7 +107,7 @@ func TestSizesAreFormattedAsInGo(t *testing.T) {
 	for _, size := range []int64{0, 1023, 1024, 102_348, 102_349, 1_048_063, 1_048_064, 37 << 30, 5 << 50} {
 		var got string
 		b.eval(`return import('./page/dom.js').then(m => m.formatSize(arguments[0]))`, &got, size)
-		if want := meter.FormatSize(size); got != want {
+		if want := textutil.FormatSize(size); got != want {
 			t.Errorf("%d bytes: got %q, want %q", size, got, want)
 		}
 	}

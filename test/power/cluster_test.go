@@ -17,7 +17,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // patience exceeds the minute after which an operation gives a member up.
@@ -195,7 +195,7 @@ func (c *cluster) checkSafety() {
 		c.T.Fatalf("signed twice: %+v", doubles)
 	}
 	for _, m := range c.started {
-		if line := panicLine.FindString(files.Read(c.T, filepath.Join(m.Home, "manager.log"))); line != "" {
+		if line := panicLine.FindString(kit.ReadFile(c.T, filepath.Join(m.Home, "manager.log"))); line != "" {
 			c.T.Fatalf("%s: %s", m.ID, line)
 		}
 	}

@@ -15,10 +15,10 @@ import (
 
 	"roundtable/config"
 	"roundtable/drill"
-	"roundtable/durable"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/durable"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func configFile(m *drill.Member) string { return filepath.Join(m.Home, "config.toml") }
@@ -120,10 +120,10 @@ func countFiles(dir string) (count int) {
 // useCredentialsOf gives the sandbox's client the CA and the admin token that init has written.
 func (c *cluster) useCredentialsOf(founder *drill.Member) {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(files.Read(c.T, founder.Files().CA)))
+	roots.AppendCertsFromPEM([]byte(kit.ReadFile(c.T, founder.Files().CA)))
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS13}}
 	c.T.Cleanup(transport.CloseIdleConnections)
-	token := strings.TrimSpace(files.Read(c.T, filepath.Join(tokenDir(founder), "admin.token")))
+	token := strings.TrimSpace(kit.ReadFile(c.T, filepath.Join(tokenDir(founder), "admin.token")))
 	founder.Client().Transport = tokenTransport{transport, token} // all members share this client
 }
 

@@ -7,9 +7,8 @@ import (
 	"testing"
 
 	"roundtable/test/binaries"
-	"roundtable/test/disk"
-	"roundtable/test/sample"
-	"roundtable/test/seed"
+	"roundtable/test/fakes"
+	"roundtable/test/kit"
 )
 
 var (
@@ -32,11 +31,11 @@ func TestRandomPowerCuts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	if err := disk.Check(); err != nil {
+	if err := fakes.CheckDisks(); err != nil {
 		t.Skip(err)
 	}
-	first := seed.Get(t)
-	for _, i := range sample.Range(t, "clusters", *clusters) {
+	first := kit.Seed(t)
+	for _, i := range kit.SampleRange(t, "clusters", *clusters) {
 		number := first + uint64(i)
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			t.Parallel()

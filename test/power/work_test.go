@@ -17,7 +17,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // A work is something that a cluster has accepted and is doing.
@@ -57,7 +57,7 @@ key_file = "jobs.key"
 data = { from = %[1]q, to = "alice", quantity = "0.0001 SYS", memo = "" }
 `, payer)
 	}
-	files.Write(t, filepath.Join(c.JobsDir(), "pay.toml"), job)
+	kit.WriteFile(t, filepath.Join(c.JobsDir(), "pay.toml"), job)
 	c.Eventually(patience, "the job", func(ctx context.Context) error {
 		_, err := c.API().Job(ctx, "pay")
 		return err
@@ -298,7 +298,7 @@ func (c *cluster) watchReader() (check func()) {
 	bundles := map[string]string{}
 	for first := before.First / bundleSize * bundleSize; first+bundleSize-1 <= before.LastUploaded; first += bundleSize {
 		path := filepath.Join(m.Home, "reader", "store", "merged-blocks", fmt.Sprintf("%010d.dbin.zst", first))
-		bundles[path] = files.Read(c.T, path)
+		bundles[path] = kit.ReadFile(c.T, path)
 	}
 	return func() {
 		head := c.Head()

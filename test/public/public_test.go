@@ -17,7 +17,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )
@@ -67,7 +67,7 @@ func TestRollingUnderLoad(t *testing.T) {
 			for ctx.Err() == nil && !t.Failed() {
 				began := time.Now()
 				if err := checkHead(ctx, addr); err != nil && ctx.Err() == nil {
-					box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(began.Add(-stale))}, "%s after %d reads: %v", id, reads.Load(), err)
+					box.ErrorUnlessStalledAt(t, []stall.Period{box.Since(began.Add(-stale))}, "%s after %d reads: %v", id, reads.Load(), err)
 				}
 				reads.Add(1)
 				time.Sleep(5 * time.Millisecond)

@@ -16,10 +16,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"roundtable/api/wire"
-	"roundtable/internal/feature/storemark"
+	"roundtable/node/reader/storemark"
 	"roundtable/test/box"
-	"roundtable/test/files"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // TestBackfill runs four ranges at the same time, kills one and runs it again. Their bundles must be those of a member.
@@ -49,15 +48,15 @@ func TestBackfill(t *testing.T) {
 		snapshot, err := producer.CreateSnapshot(t.Context())
 		box.Must(t, err)
 		packed := filepath.Join(dir, filepath.Base(snapshot.Path)+".zst")
-		files.Write(t, packed, compressed(t, snapshot.Path))
+		kit.WriteFile(t, packed, compressed(t, snapshot.Path))
 		plan = append(plan, packed)
 	}
 	lines, err := command(plan...).Output()
 	if box.Must(t, err); bytes.Count(lines, []byte("\n")) != ranges {
 		t.Fatalf("the plan is:\n%s", lines)
 	}
-	files.Write(t, filepath.Join(dir, "ranges.jsonl"), string(lines))
-	files.Write(t, filepath.Join(dir, "nodeos.ini"), settings)
+	kit.WriteFile(t, filepath.Join(dir, "ranges.jsonl"), string(lines))
+	kit.WriteFile(t, filepath.Join(dir, "nodeos.ini"), settings)
 	backfill := func(index int, nodeos string) *exec.Cmd {
 		return command("backfill", "ranges.jsonl", "--index", strconv.Itoa(index), "--out", "store",
 			"--nodeos", cmp.Or(nodeos, filepath.Join(built, "simnodeos")), "--nodeos-config", "nodeos.ini",
@@ -72,7 +71,7 @@ func TestBackfill(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- victim.Wait() }()
 	journal := filepath.Join(dir, fmt.Sprintf("range-%d-%d", last-bundleSize+1, last), "*/reader-state/journal/*")
-	poll.Value(t, 3*time.Minute, "its first block", func() []string {
+	kit.AwaitValue(t, 3*time.Minute, "its first block", func() []string {
 		found, _ := filepath.Glob(journal) // the pattern is valid
 		return found
 	}, func(found []string) bool { return len(found) > 0 || len(ended) > 0 })
@@ -105,16 +104,16 @@ func TestBackfill(t *testing.T) {
 		}
 	}
 	box.Must(t, os.RemoveAll(filepath.Join(dir, "store", storemark.Folder, "ranges")))
-	files.Write(t, filepath.Join(dir, "store", storemark.Name), `{"chain_id":"another"}`)
+	kit.WriteFile(t, filepath.Join(dir, "store", storemark.Name), `{"chain_id":"another"}`)
 	wantRefusal("another chain")
 	box.Must(t, os.Truncate(bundleFile(filepath.Join(dir, "store"), bundleSize), 0))
 	wantRefusal("0000000100.dbin.zst")
 	box.Must(t, os.Remove(bundleFile(filepath.Join(dir, "store"), bundleSize)))
-	files.Write(t, filepath.Join(dir, "nodeos.ini"), "no-such-option = 1\n")
+	kit.WriteFile(t, filepath.Join(dir, "nodeos.ini"), "no-such-option = 1\n")
 	wantRefusal("no-such-option")
 }
 
 func compressed(t *testing.T, file string) string {
 	t.Helper()
-	return string(zstd.EncodeTo(nil, []byte(files.Read(t, file))))
+	return string(zstd.EncodeTo(nil, []byte(kit.ReadFile(t, file))))
 }

@@ -14,7 +14,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestAGapIsFilledByAReplay(t *testing.T) {
@@ -39,7 +39,7 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 	r.awaitAlert(wire.AlertReaderGap, false)
 	// The manager logs this once the node answers, which can be after the replay has filled the gap.
 	r.Eventually(patience, "the replay began at the snapshot", func(context.Context) error {
-		if log := files.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
+		if log := kit.ReadFile(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
 			return errors.New("the log names no chain snapshot")
 		}
 		return nil

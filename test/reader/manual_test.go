@@ -12,14 +12,14 @@ import (
 	"testing"
 
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // excerpt returns the commands that follow the comment <!-- tested: NAME --> in the manual.
 func excerpt(t *testing.T, name string) string {
 	t.Helper()
 	block := regexp.MustCompile("(?s)<!-- tested: " + name + " -->\n```sh\n(.*?\n)```\n")
-	found := block.FindStringSubmatch(files.Read(t, "../../docs/reader.md"))
+	found := block.FindStringSubmatch(kit.ReadFile(t, "../../docs/reader.md"))
 	if found == nil {
 		t.Fatalf("the manual has no block named %q", name)
 	}
@@ -49,8 +49,8 @@ func TestTheManualWithoutACluster(t *testing.T) {
 	}
 	t.Parallel()
 	dir := t.TempDir()
-	recording := files.Read(t, "../../node/reader/internal/readertest/testdata/history.dmlog.gz")
-	files.Write(t, filepath.Join(dir, "deep-mind.log.gz"), recording)
+	recording := kit.ReadFile(t, "../../node/reader/internal/readertest/testdata/history.dmlog.gz")
+	kit.WriteFile(t, filepath.Join(dir, "deep-mind.log.gz"), recording)
 	const standIns = "nodeos() { zcat deep-mind.log.gz; }; jq() { cut -d, -f2; }\n"
 	enter(t, dir, standIns+excerpt(t, "convert"), "reach block 99", `"number":117`, "FIRE BLOCK 117 ")
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestAReaderAmongProducers(t *testing.T) {
@@ -32,7 +32,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 		if !box.IsRefusal(err, http.StatusConflict, "is a reader") {
 			r.T.Errorf("a handoff to the reader: %v", err)
 		}
-		ini := files.Read(r.T, filepath.Join(r.reader.Home, "node", "config", "config.ini"))
+		ini := kit.ReadFile(r.T, filepath.Join(r.reader.Home, "node", "config", "config.ini"))
 		if strings.Contains(ini, "producer-name") || strings.Contains(ini, "signature-provider") {
 			r.T.Errorf("its config.ini:\n%s", ini)
 		}

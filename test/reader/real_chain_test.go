@@ -16,12 +16,12 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/drill"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -54,7 +54,7 @@ func newRealChain(t *testing.T, sections ...string) *realChain {
 	c := &realChain{Box: b, nodeos: nodeos, producer: nodeClient(t, b.Members[0]), key: key}
 
 	template := filepath.Join(b.Members[0].Home, "template.ini")
-	files.Write(t, template, "signature-provider = PUB_BLS_"+finalizerPublic+"=KEY:PVT_BLS_"+finalizerSecret+"\n")
+	kit.WriteFile(t, template, "signature-provider = PUB_BLS_"+finalizerPublic+"=KEY:PVT_BLS_"+finalizerSecret+"\n")
 	box.EditConfig(t, b.Members[0], map[string]string{`\[node\]\n`: fmt.Sprintf("[node]\nconfig_template = %q\n", template)})
 	for _, m := range b.Managers() {
 		box.EditConfig(t, m, map[string]string{`producers = .*`: `producers = ["alice", "eosio"]`})
@@ -154,7 +154,7 @@ func action(account, name tx.Name, pack func(*tx.Packer)) tx.Action {
 
 // setCode gives the system account one of the drill's contracts.
 func (c *realChain) setCode(name string) tx.Action {
-	code := files.Read(c.T, filepath.Join("..", "..", "drill", "contract", name+".wasm"))
+	code := kit.ReadFile(c.T, filepath.Join("..", "..", "drill", "contract", name+".wasm"))
 	return action("eosio", "setcode", func(p *tx.Packer) {
 		p.Name("eosio")
 		p.Uint16(0) // type and version of the virtual machine

@@ -14,9 +14,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestDelayOnARealChain logs how long a head block takes from nodeos' last write to a gRPC client, and the memory of
@@ -64,7 +64,7 @@ func TestDelayOnARealChain(t *testing.T) {
 		n, samples, transactions[n/2], sizes[n/2])
 	t.Logf("delay: median %s, 90th percentile %s, longest %s", delays[n/2], delays[n*9/10], delays[n-1])
 	t.Logf("busy: the manager has %s, the reader %s", resident(t, r.reader.PID()), resident(t, r.childPID()))
-	t.Logf("load: %s", files.Read(t, "/proc/loadavg"))
+	t.Logf("load: %s", kit.ReadFile(t, "/proc/loadavg"))
 }
 
 // lastPrinted returns the time of the node's last write and the number of transactions in its last block, if that write

@@ -17,7 +17,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/reader"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const bundleSize = 100
@@ -110,7 +110,7 @@ func bundleFile(store string, number uint32) string {
 
 func uncompressed(t *testing.T, file string) []byte {
 	t.Helper()
-	data, err := zstd.DecodeTo(nil, []byte(files.Read(t, file)))
+	data, err := zstd.DecodeTo(nil, []byte(kit.ReadFile(t, file)))
 	box.Must(t, err)
 	return data
 }
@@ -118,7 +118,7 @@ func uncompressed(t *testing.T, file string) []byte {
 func printed(t *testing.T, file string) string {
 	t.Helper()
 	var text strings.Builder
-	box.Must(t, reader.Print(&text, strings.NewReader(files.Read(t, file))))
+	box.Must(t, reader.Print(&text, strings.NewReader(kit.ReadFile(t, file))))
 	return text.String()
 }
 

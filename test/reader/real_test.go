@@ -12,7 +12,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // finalityLag is more blocks than it takes for one to become final.
@@ -197,4 +197,4 @@ func listens(s wire.Reader) bool { return s.State == wire.ReaderRunning && s.Lis
 
 func (r *rig) store() string { return filepath.Join(r.reader.Home, "reader", "store") }
 
-func (r *rig) log() string { return files.Read(r.T, filepath.Join(r.reader.Home, "manager.log")) }
+func (r *rig) log() string { return kit.ReadFile(r.T, filepath.Join(r.reader.Home, "manager.log")) }

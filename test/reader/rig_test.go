@@ -16,7 +16,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	"roundtable/node/reader"
 	"roundtable/test/box"
 )

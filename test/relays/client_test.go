@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 type request struct{ path, body string }

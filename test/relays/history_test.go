@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestARealNodeKeepsItsHistory takes a relay with state history and traces through every kind of repair. Its history
@@ -33,19 +33,19 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 	n.kill()
 	n.awaitStatus("waits for a chain snapshot", fmt.Sprintf("a block from %d to", n.first-1))
 	n.expectNothingAside()
-	files.Write(t, n.data("snapshots", "interrupted.bin"), files.Read(t, snapshot)[:20_000])
+	kit.WriteFile(t, n.data("snapshots", "interrupted.bin"), kit.ReadFile(t, snapshot)[:20_000])
 	box.Eventually(t, patience, "the log to name an incomplete snapshot", func(context.Context) error {
-		if !strings.Contains(files.Read(t, filepath.Join(n.home, "manager.log")), "interrupted.bin is incomplete") {
+		if !strings.Contains(kit.ReadFile(t, filepath.Join(n.home, "manager.log")), "interrupted.bin is incomplete") {
 			return errors.New("it does not")
 		}
 		return nil
 	})
 	given := n.data("snapshots", "today.bin")
-	files.Write(t, given, files.Read(t, snapshot))
+	kit.WriteFile(t, given, kit.ReadFile(t, snapshot))
 	n.expectServed()
 
 	t.Log("a snapshot in [bootstrap]")
-	snapshot = files.Write(t, filepath.Join(n.home, "snapshot-today.bin"), files.Read(t, n.snapshot()))
+	snapshot = kit.WriteFile(t, filepath.Join(n.home, "snapshot-today.bin"), kit.ReadFile(t, n.snapshot()))
 	n.stop()
 	box.Must(t, errors.Join(os.RemoveAll(n.data("state")), os.Remove(given)))
 	n.editConfig(`genesis = .*`, fmt.Sprintf("snapshot = %q", snapshot))
@@ -54,12 +54,12 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 
 	t.Log("a block log that nodeos rejects")
 	n.stop()
-	log := files.Read(t, n.data("blocks", "blocks.log"))
-	files.Write(t, n.data("blocks", "blocks.log"), "junk"+log[4:])
+	log := kit.ReadFile(t, n.data("blocks", "blocks.log"))
+	kit.WriteFile(t, n.data("blocks", "blocks.log"), "junk"+log[4:])
 	n.start()
 	n.awaitStatus("waits for a chain snapshot", "spring-util")
 	n.expectNothingAside()
-	files.Write(t, n.data("blocks", "blocks.log"), log)
+	kit.WriteFile(t, n.data("blocks", "blocks.log"), log)
 	n.expectServed()
 
 	t.Log("an operator's restore")
@@ -71,13 +71,13 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 
 	t.Log("a torn state history")
 	torn := n.data("state-history", "trace_history.log")
-	size := len(files.Read(t, torn))
+	size := len(kit.ReadFile(t, torn))
 	n.expectServed()
 	n.stop()
 	box.Must(t, os.Truncate(torn, int64(size+12)))
 	n.start()
 	n.expectServed()
-	if said := files.Read(t, filepath.Join(n.home, "manager.log")); !strings.Contains(said, "cause=torn_history") {
+	if said := kit.ReadFile(t, filepath.Join(n.home, "manager.log")); !strings.Contains(said, "cause=torn_history") {
 		t.Error("got no exit with the cause torn_history, want one")
 	}
 }
@@ -94,16 +94,16 @@ type historyNode struct {
 func newHistoryNode(t *testing.T) *historyNode {
 	dir := t.TempDir()
 	n := &historyNode{
-		t: t, home: files.Mkdir(t, dir, "h1"),
+		t: t, home: kit.Mkdir(t, dir, "h1"),
 		http: box.FreeAddress(t), ship: box.FreeAddress(t), producer: box.FreeAddress(t),
 	}
 	const base = "chain-state-db-size-mb = 256\nresource-monitor-not-shutdown-on-threshold-exceeded = true\n" +
 		"abi-serializer-max-time-ms = 5000\nhttp-max-response-time-ms = 5000\nconnection-cleanup-period = 2\n"
 	p2p, genesis := box.FreeAddress(t), filepath.Join(dir, "genesis.json")
-	files.Write(t, filepath.Join(files.Mkdir(t, dir, "producer"), "config.ini"), base+
+	kit.WriteFile(t, filepath.Join(kit.Mkdir(t, dir, "producer"), "config.ini"), base+
 		"plugin = eosio::chain_api_plugin\nplugin = eosio::producer_api_plugin\nproducer-name = eosio\n"+
 		"enable-stale-production = true\nhttp-server-address = "+n.producer+"\np2p-listen-endpoint = "+p2p+"\n")
-	files.Write(t, genesis, `{"initial_timestamp": "2020-01-01T00:00:00.000",
+	kit.WriteFile(t, genesis, `{"initial_timestamp": "2020-01-01T00:00:00.000",
 		"initial_key": "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV", "initial_configuration": {
 		"max_block_net_usage": 1048576, "target_block_net_usage_pct": 1000, "max_transaction_net_usage": 524288,
 		"base_per_transaction_net_usage": 12, "net_usage_leeway": 500, "context_free_discount_net_usage_num": 20,
@@ -116,7 +116,7 @@ func newHistoryNode(t *testing.T) *historyNode {
 	box.Must(t, producer.Start())
 	t.Cleanup(func() { _, _ = producer.Process.Kill(), producer.Wait() })
 
-	template := files.Write(t, filepath.Join(n.home, "nodeos.ini"), base+"p2p-peer-address = "+p2p+"\n")
+	template := kit.WriteFile(t, filepath.Join(n.home, "nodeos.ini"), base+"p2p-peer-address = "+p2p+"\n")
 	flags := []string{
 		"init", "--no-producer", "--id", "h1", "--cluster", "history", "--advertise", "127.0.0.1",
 		"--nodeos", realNodeos, "--http", n.http, "--node-arg=--disable-replay-opts",
@@ -127,19 +127,19 @@ func newHistoryNode(t *testing.T) *historyNode {
 	run(t, n.home, flags...)
 	n.editConfig(`(?m)^\[node\]`, "[node]\nsnapshot_every = \"0s\"")
 	n.editConfig(`\z`, fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n[bootstrap]\ngenesis = %q\n",
-		files.Mkdir(t, dir, "backups"), genesis))
+		kit.Mkdir(t, dir, "backups"), genesis))
 	n.start()
 	t.Cleanup(func() {
 		if n.keeper.ProcessState == nil {
 			n.stop()
 		}
 		if t.Failed() {
-			t.Log(files.Read(t, filepath.Join(n.home, "manager.log")))
+			t.Log(kit.ReadFile(t, filepath.Join(n.home, "manager.log")))
 		}
 	})
 	n.follows()
 	n.stop()
-	files.Write(t, template, files.Read(t, template)+"plugin = eosio::state_history_plugin\ntrace-history = true\n"+
+	kit.WriteFile(t, template, kit.ReadFile(t, template)+"plugin = eosio::state_history_plugin\ntrace-history = true\n"+
 		"chain-state-history = true\nstate-history-endpoint = "+n.ship+"\n"+
 		"plugin = eosio::trace_api_plugin\ntrace-no-abis = true\n")
 	n.start()
@@ -162,7 +162,7 @@ func (n *historyNode) command(line string) string {
 
 func (n *historyNode) editConfig(pattern, with string) {
 	path := filepath.Join(n.home, "config.toml")
-	files.Write(n.t, path, regexp.MustCompile(pattern).ReplaceAllLiteralString(files.Read(n.t, path), with))
+	kit.WriteFile(n.t, path, regexp.MustCompile(pattern).ReplaceAllLiteralString(kit.ReadFile(n.t, path), with))
 }
 
 func (n *historyNode) start() {
@@ -183,7 +183,7 @@ func (n *historyNode) stop() {
 // kill ends the node with SIGKILL.
 func (n *historyNode) kill() {
 	n.t.Helper()
-	found := regexp.MustCompile(`"child":\{"pid":(\d+)`).FindStringSubmatch(files.Read(n.t, n.data("roundtable.lock")))
+	found := regexp.MustCompile(`"child":\{"pid":(\d+)`).FindStringSubmatch(kit.ReadFile(n.t, n.data("roundtable.lock")))
 	if found == nil {
 		n.t.Fatal("got no process in the node's lock file, want its pid")
 	}

@@ -11,7 +11,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // TestTheWholeLayout does planned work on two public relays, which are the producers' only way to the chain.
@@ -54,7 +54,7 @@ func TestTheWholeLayout(t *testing.T) {
 		t.Error("got a restart of both relays, want one to stay untouched")
 	}
 	for _, r := range relays {
-		if got := files.Read(t, filepath.Join(r.home, "node", "config", "config.ini")); !strings.Contains(got, right) {
+		if got := kit.ReadFile(t, filepath.Join(r.home, "node", "config", "config.ini")); !strings.Contains(got, right) {
 			t.Errorf("%s has this config.ini, want the peer %s:\n%s", r.id, right, got)
 		}
 	}
@@ -69,7 +69,7 @@ func portOf(address string) string { return address[strings.LastIndexByte(addres
 func (r *relay) replaceSetting(from, to string) {
 	r.t.Helper()
 	file := filepath.Join(r.home, "nodeos.ini")
-	files.Write(r.t, file, strings.ReplaceAll(files.Read(r.t, file), from, to))
+	kit.WriteFile(r.t, file, strings.ReplaceAll(kit.ReadFile(r.t, file), from, to))
 }
 
 // The relays still dial a peer after the change, so only the stop of the last one shows that it has no blocks to give.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/clock"
+	"roundtable/internal/clock"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // serverHeader is added to the manual's configuration. It names the server that answered.
@@ -28,14 +28,14 @@ type server struct{ name, address string }
 func startBalancer(t *testing.T, check string, servers ...server) string {
 	t.Helper()
 	address := box.FreeAddress(t)
-	manual := files.Read(t, "../../docs/reference/public-api.md")
+	manual := kit.ReadFile(t, "../../docs/reference/public-api.md")
 	config := regexp.MustCompile("(?s)```haproxy\n(.*?\n) +server ").FindStringSubmatch(manual)[1]
 	config = regexp.MustCompile(`bind .*`).ReplaceAllString(config, "bind "+address)
 	config = strings.Replace(config, "/v1/health", check, 1) + "    http-response set-header " + serverHeader + " %s\n"
 	for _, s := range servers {
 		config += fmt.Sprintf("    server %s %s\n", s.name, s.address)
 	}
-	proxy := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", files.Write(t, filepath.Join(t.TempDir(), "cfg"), config))
+	proxy := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", kit.WriteFile(t, filepath.Join(t.TempDir(), "cfg"), config))
 	box.Must(t, proxy.Start())
 	t.Cleanup(func() { _ = proxy.Wait() })
 	box.Eventually(t, patience, "HAProxy", func(ctx context.Context) error { return ask(ctx, address) })

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // expectAnswer posts to a manager's socket, and checks the status and a part of the body.
@@ -42,7 +42,7 @@ func TestNodeManagerCommandsOnARelayWithoutCover(t *testing.T) {
 	archive.awaitHealth("synced")
 	short := c.addRelay("short", archive, c.snapshot(), "")
 	short.awaitHealth("synced")
-	repository := fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n", files.Mkdir(t, c.dir, "backups"))
+	repository := fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n", kit.Mkdir(t, c.dir, "backups"))
 	for _, r := range []*relay{archive, short} {
 		box.EditConfig(t, &drill.Member{Home: r.home}, map[string]string{`\z`: repository})
 		r.command("reload")

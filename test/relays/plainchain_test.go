@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
 	"roundtable/drill"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // nodeSettings suit many nodes without optimization on one small machine.
@@ -63,7 +63,7 @@ func startChain(t *testing.T) *plainChain {
 	box.Must(t, err)
 	genesis, err := drill.Genesis(c.key.Public().String(), time.Now().Add(-time.Hour))
 	box.Must(t, err)
-	c.genesis = files.Write(t, filepath.Join(dir, "genesis.json"), genesis)
+	c.genesis = kit.WriteFile(t, filepath.Join(dir, "genesis.json"), genesis)
 	c.producer = c.newNode("producer", fmt.Sprintf("producer-name = eosio\nenable-stale-production = true\n"+
 		"signature-provider = %s=KEY:%s\nplugin = eosio::producer_api_plugin\n", c.key.Public(), c.key.Export()))
 	c.producer.start("--genesis-json", c.genesis)
@@ -144,8 +144,8 @@ type plainNode struct {
 }
 
 func (c *plainChain) newNode(name, settings string) *plainNode {
-	n := &plainNode{t: c.t, dir: files.Mkdir(c.t, c.dir, name), http: box.FreeAddress(c.t), p2p: box.FreeAddress(c.t)}
-	files.Write(c.t, filepath.Join(n.dir, "config.ini"), nodeSettings+settings+fmt.Sprintf(
+	n := &plainNode{t: c.t, dir: kit.Mkdir(c.t, c.dir, name), http: box.FreeAddress(c.t), p2p: box.FreeAddress(c.t)}
+	kit.WriteFile(c.t, filepath.Join(n.dir, "config.ini"), nodeSettings+settings+fmt.Sprintf(
 		"plugin = eosio::chain_api_plugin\nhttp-server-address = %s\np2p-listen-endpoint = %s\n", n.http, n.p2p))
 	c.t.Cleanup(func() { n.end(syscall.SIGKILL) })
 	return n
@@ -185,10 +185,10 @@ func (c *plainChain) addRelay(id string, founder *relay, snapshot, settings stri
 	t := c.t
 	t.Helper()
 	r := &relay{
-		t: t, id: id, home: files.Mkdir(t, c.dir, id), program: filepath.Join(built, "roundtable"),
+		t: t, id: id, home: kit.Mkdir(t, c.dir, id), program: filepath.Join(built, "roundtable"),
 		p2p: box.FreeAddress(t), public: box.FreeAddress(t), http: box.FreeAddress(t),
 	}
-	files.Write(t, filepath.Join(r.home, "nodeos.ini"), nodeSettings+settings+"p2p-peer-address = "+c.peer+"\n")
+	kit.WriteFile(t, filepath.Join(r.home, "nodeos.ini"), nodeSettings+settings+"p2p-peer-address = "+c.peer+"\n")
 	flags := []string{"--id", id, "--cluster", "relays"}
 	if founder != nil {
 		flags = []string{"--join", regexp.MustCompile(`rtj\S+`).FindString(founder.command("members add " + id))}
@@ -227,7 +227,7 @@ func (r *relay) awaitStatus(pattern string) {
 
 func (r *relay) nodePID() (pid int) {
 	r.t.Helper()
-	lock := files.Read(r.t, filepath.Join(r.home, "node", "data", node.LockName))
+	lock := kit.ReadFile(r.t, filepath.Join(r.home, "node", "data", node.LockName))
 	_, child, _ := strings.Cut(lock, `"child":{"pid":`)
 	_, err := fmt.Sscanf(child, "%d", &pid)
 	box.Must(r.t, err)

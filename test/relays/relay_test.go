@@ -15,7 +15,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	hosts "roundtable/test/setup"
 )
 
@@ -56,7 +56,7 @@ func addVersion(t *testing.T, home string) string {
 	version, err := exec.Command(nodeos(), "--version").Output()
 	box.Must(t, err)
 	tag := strings.TrimSpace(string(version)) + "+next"
-	files.Write(t, filepath.Join(files.Mkdir(t, home, "versions", tag), "run.toml"),
+	kit.WriteFile(t, filepath.Join(kit.Mkdir(t, home, "versions", tag), "run.toml"),
 		fmt.Sprintf("[node]\nbinary = %q\n", nodeos()))
 	return tag
 }
@@ -72,7 +72,7 @@ type relay struct {
 }
 
 func newRelay(b *box.Box, id string) *relay {
-	home := files.Mkdir(b.T, b.Dir, "relays", id)
+	home := kit.Mkdir(b.T, b.Dir, "relays", id)
 	hosts.LinkHome(b.T, home)
 	return &relay{
 		t: b.T, id: id, home: home,
@@ -84,7 +84,7 @@ func newRelay(b *box.Box, id string) *relay {
 // create runs init, and adds sections to config.toml.
 func (r *relay) create(b *box.Box, other *relay, sections string, flags ...string) {
 	r.t.Helper()
-	files.Write(r.t, filepath.Join(r.home, "nodeos.ini"), "read-only-threads = 2\n"+
+	kit.WriteFile(r.t, filepath.Join(r.home, "nodeos.ini"), "read-only-threads = 2\n"+
 		"abi-serializer-max-time-ms = 5000\nhttp-max-response-time-ms = 5000\n"+ // for a nodeos without optimization
 		"p2p-peer-address = "+b.Rest().P2P()+"\n")
 	for _, arg := range b.OutsideArgs(r.home)[2:] { // without the genesis
@@ -94,7 +94,7 @@ func (r *relay) create(b *box.Box, other *relay, sections string, flags ...strin
 	box.EditConfig(r.t, &drill.Member{Home: r.home}, map[string]string{
 		`(?m)^\[public_api\]`: fmt.Sprintf("$0\nmembers = { %s = %q }", other.id, other.public),
 		`\z`: fmt.Sprintf("[backup.repositories.relays]\nurl = \"file://%s\"\n%s",
-			files.Mkdir(r.t, b.Dir, "relays", "backups"), sections),
+			kit.Mkdir(r.t, b.Dir, "relays", "backups"), sections),
 	})
 	hosts.Apply(r.t, r.home)
 }

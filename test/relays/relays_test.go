@@ -12,7 +12,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // TestProducersBehindRelays is the layout that the manual recommends. Only the producers dial, so a relay that has
@@ -48,7 +48,7 @@ func TestProducersBehindRelays(t *testing.T) {
 	r2.start()
 	await(t, r2.home, "healthcheck", "--role", "ready")
 	b.Eventually(patience, "an answer without a majority", func(ctx context.Context) error { return ask(ctx, proxy) })
-	status := poll.Value(t, patience, "the end of the search for a leader",
+	status := kit.AwaitValue(t, patience, "the end of the search for a leader",
 		func() string { return run(t, r2.home, "status") },
 		func(status string) bool { return !strings.Contains(status, "catching up") })
 	if !strings.Contains(status, "serving   r2") || strings.Contains(status, "sign") {

@@ -12,7 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // The relays are the producers' only way to the chain, so a gap in their service would cost slots.
@@ -20,7 +20,7 @@ func TestRollsRelaysInFrontOfProducers(t *testing.T) {
 	b := box.New(t, built, drill.Options{Nodeos: realNodeos, Producers: 3, Savanna: true})
 	program := filepath.Join(b.Dir, "relay-manager")
 	install := func(from string) {
-		box.Must(t, os.Rename(files.WriteMode(t, program+".new", files.Read(t, from), 0o755), program))
+		box.Must(t, os.Rename(kit.WriteFileMode(t, program+".new", kit.ReadFile(t, from), 0o755), program))
 	}
 	old, current := box.BuildAt(t, built, box.NewestRelease), filepath.Join(built, "roundtable")
 	install(old)

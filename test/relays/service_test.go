@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/feature/excuse"
+	"roundtable/drill/stall"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func (r *relay) expectAnswers(want int, requests ...request) {
@@ -63,7 +63,7 @@ func TestAShortLogDoesNotCoverForAnArchive(t *testing.T) {
 	short := c.addRelay("short", archive, c.snapshot(), "")
 	archive.awaitStatus(`(?s)cannot spare archive\b.*serving +archive, short|serving +archive, short.*cannot spare archive\b`)
 	archive.expectRefusal("restart archive", "no other node offers the blocks from 1 on")
-	repository := fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n", files.Mkdir(t, c.dir, "backups"))
+	repository := fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n", kit.Mkdir(t, c.dir, "backups"))
 	box.EditConfig(t, &drill.Member{Home: archive.home}, map[string]string{`\z`: repository})
 	archive.command("reload")
 	archive.awaitStatus("serving +archive, short")
@@ -97,7 +97,7 @@ func TestAReloadOfTheOnlyRelayIsBrief(t *testing.T) {
 		t.Errorf("got the statuses %v and pid %d, want 200 or no connection, and pid %d", got, m.nodePID(), pid)
 	}
 	if len(failed) > 0 {
-		closed := excuse.Period{From: failed[0].sent, To: failed[len(failed)-1].sent}
+		closed := stall.Period{From: failed[0].sent, To: failed[len(failed)-1].sent}
 		t.Logf("the port was closed for %s", closed.To.Sub(closed.From))
 		box.ErrorIfSlow(t, closed, time.Second, "the time for which the port was closed")
 	}
@@ -109,18 +109,18 @@ func TestARelayServesWithADamagedRaftLog(t *testing.T) {
 	m.awaitHealth("synced")
 	m.stop()
 	log := filepath.Join(m.home, "raft", "raft.db")
-	sound := files.Read(t, log)
+	sound := kit.ReadFile(t, log)
 	damaged := strings.Repeat("\x00", 8192) + sound[8192:]
-	files.Write(t, log, damaged)
+	kit.WriteFile(t, log, damaged)
 	m.start()
 	m.awaitHealth("synced")
 	m.expectAnswers(http.StatusOK, getHealth, getAccount)
 	m.awaitStatus("stays out of the cluster")
-	if files.Read(t, log) != damaged {
+	if kit.ReadFile(t, log) != damaged {
 		t.Error("the damaged file was changed")
 	}
 	pid := m.nodePID()
-	files.Write(t, log, sound)
+	kit.WriteFile(t, log, sound)
 	m.command("reload")
 	m.awaitHealth("leader")
 	if got := m.nodePID(); got != pid {
@@ -137,7 +137,7 @@ func TestTwoRelaysRecoverFromADamagedLogWithoutAnOutage(t *testing.T) {
 	sound.awaitStatus("serving +m1, m2")
 	damaged.stop()
 	raft := filepath.Join(damaged.home, "raft")
-	files.Write(t, filepath.Join(raft, "raft.db"), strings.Repeat("\x00", 32768))
+	kit.WriteFile(t, filepath.Join(raft, "raft.db"), strings.Repeat("\x00", 32768))
 	damaged.start()
 	damaged.awaitHealth("synced")
 
@@ -191,14 +191,14 @@ func TestARealIrreversibleNode(t *testing.T) {
 	final.expectRefusal("restart final", "read-mode = irreversible")
 	final.command("restart final --yes --wait")
 	final.awaitHealth("synced")
-	if log := files.Read(t, filepath.Join(final.home, "manager.log")); strings.Contains(log, "receives no blocks") {
+	if log := kit.ReadFile(t, filepath.Join(final.home, "manager.log")); strings.Contains(log, "receives no blocks") {
 		t.Error("the watchdog took the node for one without blocks")
 	}
 }
 
 func TestCleosWaitsForFinalityOnARealNode(t *testing.T) {
 	cleos := filepath.Join(filepath.Dir(realNodeos), "cleos")
-	if realNodeos == "" || !files.Exists(t, cleos) {
+	if realNodeos == "" || !kit.Exists(t, cleos) {
 		t.Skip("needs ROUNDTABLE_TEST_NODEOS, with cleos beside it")
 	}
 	t.Parallel()
@@ -208,14 +208,14 @@ func TestCleosWaitsForFinalityOnARealNode(t *testing.T) {
 	packed, err := json.Marshal(c.signLargeABI())
 	box.Must(t, err)
 	signed, err := exec.CommandContext(t.Context(), cleos, "convert", "unpack_transaction",
-		files.Write(t, filepath.Join(c.dir, "packed.json"), packed)).Output()
+		kit.WriteFile(t, filepath.Join(c.dir, "packed.json"), packed)).Output()
 	box.Must(t, err)
 	const finality = 70 * time.Second // longer than the limit for other requests
 	c.halt()
 	defer time.AfterFunc(finality, c.resume).Stop()
 	began := time.Now()
 	out, err := exec.CommandContext(t.Context(), cleos, "--url", "http://"+m.public, "--no-auto-keosd", "push", "transaction",
-		"--skip-sign", "--retry-irreversible=true", files.Write(t, filepath.Join(c.dir, "trx.json"), signed)).CombinedOutput()
+		"--skip-sign", "--retry-irreversible=true", kit.WriteFile(t, filepath.Join(c.dir, "trx.json"), signed)).CombinedOutput()
 	if err != nil || time.Since(began) < finality {
 		t.Errorf("got %v after %s, want success after %s:\n%.2000s", err, time.Since(began), finality, out)
 	}
@@ -248,7 +248,7 @@ func TestRelaysThatReloadTogetherStayReady(t *testing.T) {
 			}
 		})
 	}
-	var without excuse.Period // the longest time in which neither was ready
+	var without stall.Period // the longest time in which neither was ready
 	for began, seen := time.Now(), time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
 		ready := func(m *relay) bool {
 			_, err := try(t.Context(), m.home, "healthcheck", "--role", "ready")

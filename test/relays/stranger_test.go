@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/cmd/simnodeos/sim"
+	"roundtable/drill/standin"
+	"roundtable/internal/clock"
 	"roundtable/node"
 	"roundtable/test/box"
 )
@@ -42,16 +42,16 @@ func (r *relay) visit(ctx context.Context, address string) {
 	}
 	defer conn.Close()
 	var info struct {
-		Chain  sim.Hash `json:"chain_id"`
-		Head   uint32   `json:"head_block_num"`
-		HeadID sim.Hash `json:"head_block_id"`
-		Root   uint32   `json:"last_irreversible_block_num"`
-		RootID sim.Hash `json:"last_irreversible_block_id"`
+		Chain  standin.Hash `json:"chain_id"`
+		Head   uint32       `json:"head_block_num"`
+		HeadID standin.Hash `json:"head_block_id"`
+		Root   uint32       `json:"last_irreversible_block_num"`
+		RootID standin.Hash `json:"last_irreversible_block_id"`
 	}
 	if post(ctx, r.http, "chain/get_info", "", &info) != nil {
 		return
 	}
-	hello := sim.Handshake{
+	hello := standin.Handshake{
 		NetworkVersion: 1212, ChainID: info.Chain, Time: time.Now().UnixNano(), P2PAddress: address, OS: "linux",
 		RootNum: info.Root, RootID: info.RootID, HeadNum: info.Head, HeadID: info.HeadID, Agent: strangerAgent, Generation: 1,
 	}
@@ -76,9 +76,9 @@ const (
 
 var littleEndian = binary.LittleEndian
 
-func greet(w io.Writer, h sim.Handshake) error {
+func greet(w io.Writer, h standin.Handshake) error {
 	if realNodeos == "" {
-		return sim.WriteHandshake(w, h)
+		return standin.WriteHandshake(w, h)
 	}
 	text := func(s string) []byte { return append([]byte{byte(len(s))}, s...) }
 	noKey, noToken, noSignature := make([]byte, 34), make([]byte, 32), make([]byte, 66)
@@ -91,7 +91,7 @@ func greet(w io.Writer, h sim.Handshake) error {
 
 func keepAlive(w io.Writer) error {
 	if realNodeos == "" {
-		return sim.WriteMessage(w, simTime, struct{}{})
+		return standin.WriteMessage(w, simTime, struct{}{})
 	}
 	times := make([]byte, 32) // of origin, receipt, transmission and arrival
 	littleEndian.PutUint64(times[16:], uint64(time.Now().UnixNano()))

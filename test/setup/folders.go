@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // Folders says where a member's node keeps its data, unless the test names a folder itself.
@@ -83,16 +83,16 @@ func (f Folders) Delete() error {
 
 // LinkHome moves a home to another folder, and leaves a symbolic link. It also creates the link behind which the
 // snapshots are. Call it before anything runs in the home.
-func LinkHome(t files.TB, home string) {
+func LinkHome(t kit.TB, home string) {
 	t.Helper()
 	if !IsCustom() {
 		return
 	}
 	target := filepath.Join("homes", filepath.Base(home))
-	files.Mkdir(t, filepath.Dir(home), "homes")
+	kit.Mkdir(t, filepath.Dir(home), "homes")
 	must(t, os.Rename(home, filepath.Join(filepath.Dir(home), target)))
 	must(t, os.Symlink(target, home))
 
-	files.Mkdir(t, home, "disks", "slow", "snaps") // nodeos does not create an absolute snapshots-dir
+	kit.Mkdir(t, home, "disks", "slow", "snaps") // nodeos does not create an absolute snapshots-dir
 	must(t, os.Symlink(filepath.Join("disks", "slow"), filepath.Join(home, "slow")))
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // ownHostsVariable is set in a test program that has its own /etc/hosts.
@@ -34,7 +34,7 @@ func UseOwnHostsFile() error {
 }
 
 // byHostName returns a peer's address with a name in place of its IP address.
-func byHostName(t files.TB, address string) string {
+func byHostName(t kit.TB, address string) string {
 	t.Helper()
 	host, rest, _ := strings.Cut(address, ":")
 	if host == "127.0.0.1" {

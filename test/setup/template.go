@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // BlocksPerStride is so small that most tests see the block log split.
@@ -31,7 +31,7 @@ var (
 
 // Apply gives a home the custom setup, just before its first start. What the test has chosen itself stays, such as a
 // pruned log or another folder.
-func Apply(t files.TB, home string) {
+func Apply(t kit.TB, home string) {
 	t.Helper()
 	if !IsCustom() {
 		return
@@ -49,7 +49,7 @@ func Apply(t files.TB, home string) {
 }
 
 // moveToTemplate writes the folders and the peers into the template, and returns config.toml without the peers.
-func moveToTemplate(t files.TB, home, config string) string {
+func moveToTemplate(t kit.TB, home, config string) string {
 	t.Helper()
 	if !templateKey.MatchString(config) {
 		config = nodeSection.ReplaceAllString(config, "${0}config_template = \"nodeos.ini\"\n")
@@ -59,7 +59,7 @@ func moveToTemplate(t files.TB, home, config string) string {
 		file = filepath.Join(home, file)
 	}
 	template := ""
-	if files.Exists(t, file) {
+	if kit.Exists(t, file) {
 		template = Load(t, file)
 	}
 	if ownLines.MatchString(template) {
@@ -98,7 +98,7 @@ func folderLines(home, own string) string {
 	return lines
 }
 
-func withHostNames(t files.TB, template string) string {
+func withHostNames(t kit.TB, template string) string {
 	t.Helper()
 	return peerLine.ReplaceAllStringFunc(template, func(line string) string {
 		return "p2p-peer-address = " + byHostName(t, peerLine.FindStringSubmatch(line)[1])

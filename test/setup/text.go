@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const byteOrderMark = "\ufeff"
@@ -76,9 +76,9 @@ func withHabits(habits uint32, text string) string {
 }
 
 // Load returns the text of a user's file, for a test that edits or searches it.
-func Load(t files.TB, path string) string {
+func Load(t kit.TB, path string) string {
 	t.Helper()
-	text := files.Read(t, path)
+	text := kit.ReadFile(t, path)
 	if IsCustom() {
 		return Tidy(text)
 	}
@@ -86,14 +86,14 @@ func Load(t files.TB, path string) string {
 }
 
 // Save writes a file as the setup's user does, and returns its path.
-func Save(t files.TB, path, text string) string {
+func Save(t kit.TB, path, text string) string {
 	t.Helper()
-	return files.Write(t, path, AsSaved(path, text))
+	return kit.WriteFile(t, path, AsSaved(path, text))
 }
 
 // Resave saves the files that match the patterns again, as the setup's user does. A file that this would not change is
 // not written, because other members may be reading it.
-func Resave(t files.TB, patterns ...string) {
+func Resave(t kit.TB, patterns ...string) {
 	t.Helper()
 	for _, pattern := range patterns {
 		paths, err := filepath.Glob(pattern)
@@ -104,7 +104,7 @@ func Resave(t files.TB, patterns ...string) {
 			if !info.Mode().IsRegular() {
 				continue
 			}
-			text := files.Read(t, path)
+			text := kit.ReadFile(t, path)
 			if AsSaved(path, text) != text {
 				Save(t, path, text)
 			}
@@ -112,7 +112,7 @@ func Resave(t files.TB, patterns ...string) {
 	}
 }
 
-func must(t files.TB, err error) {
+func must(t kit.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/feature/slotloss"
+	"roundtable/cluster/health"
 )
 
 // checkChain checks invariants once a slot while time passes. It also tells the nodes which block the state calls final,
@@ -75,7 +75,7 @@ func (e event) checkWindows() error {
 	}
 	last := uint64(chain.Slot(slices.Max(e.missed)).WindowFirst())
 	earlier := slices.DeleteFunc(slices.Clone(e.missed), func(slot uint64) bool { return slot >= last })
-	if len(earlier) > slotloss.Tolerated || len(e.missed) > chain.WindowSlots {
+	if len(earlier) > health.ToleratedLoss || len(e.missed) > chain.WindowSlots {
 		return fmt.Errorf("%s damaged more than one window", e.kind())
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/snapshotalert"
+	"roundtable/manager"
 	"roundtable/manager/announce"
 )
 
@@ -36,7 +36,7 @@ func (w *world) openChat(dir string) (*chat, error) {
 			if o.slow == nil { // only a node with a profile takes snapshots
 				continue
 			}
-			snapshotalert.Member{
+			manager.SnapshotAlerts{
 				ID: o.id, Snapshots: slowVault{slow: o.slow}.LocalSnapshots(), Waits: o.operations.SnapshotReason(),
 				Backup: conf.Backup,
 			}.Check(s, to)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 )
 
 // machineClock is the clock of a machine's manager and node: the virtual time, shifted as a sandbox shifts a real clock. A step moves only

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/clock"
 )
 
 // TestHandoffWhileBlocksFill: at the start of a window the holder signs faster than the members report. That fails no handoff.

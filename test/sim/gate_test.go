@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/clock"
 	"roundtable/cluster/control"
+	"roundtable/internal/clock"
 )
 
 // gate is control.Gate as a model: the decisions of package node/gate, without sockets, pipes and keys.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"roundtable/cluster"
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/feature/jobs/runner"
-	jobschedule "roundtable/internal/feature/jobs/schedule"
+	"roundtable/jobs/runner"
+	jobschedule "roundtable/jobs/schedule"
 )
 
 // life is one run of a member's processes: the manager's, and its node's (PR_SET_PDEATHSIG).

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/sample"
+	"roundtable/test/kit"
 )
 
 // The tests of this file compare a cluster with a plain nodeos on the same noisy hosts.
@@ -62,7 +62,7 @@ func (results dayResults) String() string {
 
 func TestDenseNoise(t *testing.T) {
 	const length = 40 * time.Minute
-	for _, h := range sample.Of(t, "kinds of hosts", []hosts{cloudHosts, farHosts}) {
+	for _, h := range kit.Sample(t, "kinds of hosts", []hosts{cloudHosts, farHosts}) {
 		t.Run(h.name, func(t *testing.T) {
 			d := noisyDay(t, h.times(12), length)
 			got, plain := overSeeds(t, d, noiseSeeds, day.bareCluster), overSeeds(t, d, noiseSeeds, day.plain)
@@ -97,7 +97,7 @@ func TestAYear(t *testing.T) {
 	const slotsPerYear = 2.0 / 21 * 365 * 24 * float64(time.Hour) / float64(length) // for one slot of one run
 	// savedByFailovers is what failures and restarts cost a plain nodeos in a year: see docs/measurements.md.
 	const savedByFailovers = 1370
-	for _, h := range sample.Of(t, "kinds of hosts", allHosts) {
+	for _, h := range kit.Sample(t, "kinds of hosts", allHosts) {
 		t.Run(h.name, func(t *testing.T) {
 			d := noisyDay(t, h, length)
 			got, plain := overSeeds(t, d, noiseSeeds, day.bareCluster), overSeeds(t, d, noiseSeeds, day.plain)

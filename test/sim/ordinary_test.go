@@ -16,8 +16,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/drill/standin"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/profile"
 )
 
 // finality is how a chain makes blocks final, and whether the cluster may switch its finalizer key.
@@ -91,7 +91,7 @@ func (d day) inWorld(t *testing.T, story func(*world) error) {
 
 func (d day) prepare(w *world) {
 	w.history.off = true
-	w.useProfile(profile.Mainnet)
+	w.useProfile(standin.Mainnet)
 	w.peers.savanna.Store(d.finality != beforeSavanna)
 	if d.finality != beforeSavanna {
 		w.peers.voting = newVoting(w.members[0].id, d.finality == switchableKey)

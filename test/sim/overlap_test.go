@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

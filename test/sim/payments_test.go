@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/clock"
+	"roundtable/jobs/runner"
 )
 
 // payingJobs are the actions of a schedule with Jobs. The contract of "claim" refuses only an immediate repeat, so a

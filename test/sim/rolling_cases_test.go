@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/config"
-	"roundtable/internal/antelope/profile"
+	"roundtable/drill/standin"
 )
 
 // slowNode adds the durations of a profile to a member's node, with the default settings.
 type slowNode struct {
 	*node
-	profile profile.Profile
+	profile standin.Profile
 
 	guard     sync.Mutex
 	phase     string    // "stopping", "starting", writing, catchingUp or ""
@@ -150,7 +150,7 @@ func (v slowVault) LocalSnapshots() (s operations.Snapshots) {
 	return s
 }
 
-var snapshotEvery = config.Default().SnapshotInterval(profile.Mainnet.Write)
+var snapshotEvery = config.Default().SnapshotInterval(standin.Mainnet.Write)
 
 // Without a profile, members take no local snapshots.
 

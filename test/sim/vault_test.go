@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
 	"roundtable/fsm"
 )
 

@@ -14,9 +14,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
-	"roundtable/cluster/control/operations"
+	"roundtable/cluster/operations"
+	"roundtable/drill/standin"
 	"roundtable/fsm"
-	"roundtable/internal/antelope/profile"
 )
 
 // week is a run with a profile and default settings: daily backups of both kinds, one upgrade that rebuilds the state,
@@ -43,14 +43,14 @@ func TestMainnetWeek(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, p := range map[string]profile.Profile{"mainnet": profile.Mainnet, "bad-day": profile.BadDay} {
+	for name, p := range map[string]standin.Profile{"mainnet": standin.Mainnet, "bad-day": standin.BadDay} {
 		t.Run(name, func(t *testing.T) {
 			preparedScenario(t, 21, func(w *world) { w.useProfile(p) }, func(w *world) error {
 				k := &week{world: w, slot: w.peers.next(), alarms: map[string]bool{}, ended: map[uint64]fsm.Operation{}}
 				began := time.Now()
 				err := k.run(length)
 				t.Logf("%s: %s", time.Since(began).Round(time.Minute), k)
-				return errors.Join(err, k.verdict(p == profile.Mainnet))
+				return errors.Join(err, k.verdict(p == standin.Mainnet))
 			})
 		})
 	}
@@ -62,7 +62,7 @@ func TestABackupBeginsWhileItsMemberHasADeputy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("many runs of the controllers")
 	}
-	preparedScenario(t, 21, func(w *world) { w.useProfile(profile.Mainnet) }, func(w *world) (err error) {
+	preparedScenario(t, 21, func(w *world) { w.useProfile(standin.Mainnet) }, func(w *world) (err error) {
 		k := &week{world: w, slot: w.peers.next(), alarms: map[string]bool{}, ended: map[uint64]fsm.Operation{}}
 		if k.status, err = status.NewEvaluator(k.members[0].snapshot); err != nil {
 			return err
@@ -86,7 +86,7 @@ func TestABackupBeginsWhileItsMemberHasADeputy(t *testing.T) {
 	})
 }
 
-func (w *world) useProfile(p profile.Profile) {
+func (w *world) useProfile(p standin.Profile) {
 	w.store = newStore()
 	w.peers.savanna.Store(true)
 	for _, m := range w.members {

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain/k1"
+	"roundtable/chain/snapshotfile"
 	"roundtable/drill"
-	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/tx"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -55,7 +55,7 @@ func newCluster(t *testing.T, mib int, own string) *cluster {
 	for m, lines := range map[*drill.Member]string{c.holder: "", c.standby: own} {
 		box.EditConfig(t, m, map[string]string{
 			`"--genesis-json", "[^"]*", |stop_timeout = .*\n`: "",
-			`crash_budget = .*`: fmt.Sprintf("config_template = %q", files.Write(t, iniOf(m), c.settings+lines)),
+			`crash_budget = .*`: fmt.Sprintf("config_template = %q", kit.WriteFile(t, iniOf(m), c.settings+lines)),
 			`\z`:                fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", first),
 		})
 	}

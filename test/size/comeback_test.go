@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/drill"
+	"roundtable/internal/clock"
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 func TestAStandbyComesBack(t *testing.T) {
@@ -101,10 +101,10 @@ func TestATornPrunedLogIsRepairedWithoutARebuild(t *testing.T) {
 	c.prunePast(node.SnapshotFile{Num: c.Head()})
 	c.Stop(c.standby)
 	log, index := filepath.Join(c.data.Blocks, "blocks.log"), filepath.Join(c.data.Blocks, "blocks.index")
-	blocks, loads := files.Read(t, log), len(c.loads())
+	blocks, loads := kit.ReadFile(t, log), len(c.loads())
 	end := len(blocks) - 4
-	files.Write(t, log, blocks[:end]+"half a block")
-	files.Write(t, index, appendWords([]byte(files.Read(t, index)), uint64(end)))
+	kit.WriteFile(t, log, blocks[:end]+"half a block")
+	kit.WriteFile(t, index, appendWords([]byte(kit.ReadFile(t, index)), uint64(end)))
 	box.Must(t, c.StartMember(c.standby))
 	c.awaitStandby()
 	if got := c.loads()[loads:]; len(got) > 0 {
@@ -157,7 +157,7 @@ var snapshotLoaded = regexp.MustCompile(`Snapshot loaded, head: (\d+)`)
 
 // loads returns the block of each snapshot that the standby's nodeos has loaded.
 func (c *cluster) loads() (blocks []string) {
-	for _, m := range snapshotLoaded.FindAllStringSubmatch(files.Read(c.T, filepath.Join(c.standby.Home, "manager.log")), -1) {
+	for _, m := range snapshotLoaded.FindAllStringSubmatch(kit.ReadFile(c.T, filepath.Join(c.standby.Home, "manager.log")), -1) {
 		blocks = append(blocks, m[1])
 	}
 	return blocks

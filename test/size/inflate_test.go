@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 const (
@@ -34,7 +34,7 @@ func inflate(t *testing.T, from, to string, mib int) {
 	rows := uint64(mib) << 20 / rowInState
 	row := append(binary.AppendUvarint(appendWords(nil, 0, systemAccount), rowValue), make([]byte, rowValue)...)
 
-	rest := []byte(files.Read(t, from))
+	rest := []byte(kit.ReadFile(t, from))
 	write(rest[:8])
 	var table uint64
 	for rest = rest[8:]; len(rest) > 8; rest = rest[8+le.Uint64(rest):] {

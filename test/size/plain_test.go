@@ -12,15 +12,15 @@ import (
 
 	"roundtable/node"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // startPlain starts a nodeos without a manager. remove kills it and deletes its folder.
 func (c *cluster) startPlain(settings string, args ...string) (client *node.Client, remove func()) {
 	t := c.T
 	t.Helper()
-	dir, address := files.Mkdir(t, c.Dir, "plain"), box.FreeAddress(t)
-	files.Write(t, filepath.Join(dir, "config.ini"), c.settings+settings+fmt.Sprintf(
+	dir, address := kit.Mkdir(t, c.Dir, "plain"), box.FreeAddress(t)
+	kit.WriteFile(t, filepath.Join(dir, "config.ini"), c.settings+settings+fmt.Sprintf(
 		"plugin = eosio::chain_api_plugin\nhttp-server-address = %s\np2p-listen-endpoint = %s\n", address, box.FreeAddress(t)))
 	log, err := os.Create(dir + ".log")
 	box.Must(t, err)

@@ -14,17 +14,17 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
-	"roundtable/internal/antelope/profile"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/drill/standin"
+	"roundtable/internal/fsutil"
 	"roundtable/test/box"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // recipe returns the manual's line for nodeos.ini.
 func recipe(t *testing.T) (option string, blocks int) {
 	t.Helper()
 	m := regexp.MustCompile("<!-- tested: save-disk-space -->\n```ini\n(\\S+) = (\\d+)\n```\n").
-		FindStringSubmatch(files.Read(t, "../../docs/operate.md"))
+		FindStringSubmatch(kit.ReadFile(t, "../../docs/operate.md"))
 	if m == nil {
 		t.Fatal("got no recipe from operate.md, want one line for nodeos.ini")
 	}
@@ -35,7 +35,7 @@ func recipe(t *testing.T) (option string, blocks int) {
 
 func TestTheRecipeKeepsTheBlocksSinceTheLastSnapshot(t *testing.T) {
 	_, blocks := recipe(t)
-	if between := 2 * int(config.Default().SnapshotInterval(profile.Mainnet.Write).Seconds()); blocks <= between {
+	if between := 2 * int(config.Default().SnapshotInterval(standin.Mainnet.Write).Seconds()); blocks <= between {
 		t.Errorf("got %d blocks, want more than the %d between two snapshots", blocks, between)
 	}
 }
@@ -90,7 +90,7 @@ func (c *cluster) blockSpace() uint64 {
 }
 
 func (c *cluster) rollOut(line string) {
-	files.Write(c.T, iniOf(c.standby), c.settings+line)
+	kit.WriteFile(c.T, iniOf(c.standby), c.settings+line)
 	c.Eventually(patience, "a pruned log", func(context.Context) error {
 		has, err := c.data.Holds()
 		if err == nil && !has.Pruned {
@@ -115,7 +115,7 @@ func (c *cluster) replaceStrides(line string) {
 func (c *cluster) applyOnAFullDisk(line string) {
 	disk, err := fsutil.SpaceOf(c.data.Blocks)
 	box.Must(c.T, err)
-	other := files.Write(c.T, filepath.Join(c.data.Blocks, "other"), make([]byte, disk.Available-disk.Total/12))
+	other := kit.WriteFile(c.T, filepath.Join(c.data.Blocks, "other"), make([]byte, disk.Available-disk.Total/12))
 	c.Eventually(patience, "a node that waits for room, and an alert with the recipe", func(context.Context) error {
 		o := c.View()
 		waits := func(m wire.Member) bool { return strings.Contains(m.Reason, "the disk is full") }
@@ -127,7 +127,7 @@ func (c *cluster) applyOnAFullDisk(line string) {
 		}
 		return nil
 	})
-	files.Write(c.T, iniOf(c.standby), c.settings+line)
+	kit.WriteFile(c.T, iniOf(c.standby), c.settings+line)
 	c.Stop(c.standby)
 	box.Must(c.T, c.StartMember(c.standby))
 	c.awaitStandby()

@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/cmd/simnodeos/sim"
+	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node/k1"
-	"roundtable/test/poll"
+	"roundtable/drill/standin"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -45,7 +45,7 @@ type Old struct{ url, log, rest, producer string }
 // another fork, stays alone for the 30 s until nodeos dials again.
 func StartOld(t *testing.T, s *drill.Sandbox, program string) *Old {
 	t.Helper()
-	poll.Until(t, time.Minute, "the rest of the chain listens", func() error {
+	kit.Await(t, time.Minute, "the rest of the chain listens", func() error {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", s.Rest().P2P())
 		if err != nil {
 			return err
@@ -57,7 +57,7 @@ func StartOld(t *testing.T, s *drill.Sandbox, program string) *Old {
 		"--production-pause-vote-timeout-ms", "0") // the first member has its finalizer key
 	url, log := run(t, s, program, "old", args...)
 	old := &Old{url, log, filepath.Join(s.Dir, "rest", "node.log"), s.Producer}
-	poll.Until(t, time.Minute, "the old node follows the chain", func() error {
+	kit.Await(t, time.Minute, "the old node follows the chain", func() error {
 		received, err := old.slots(log, "Received", `\S+`)
 		if err != nil {
 			return err
@@ -175,14 +175,14 @@ func Attack(ctx context.Context, m *drill.Member, text string) error {
 	if err := c.SetDeadline(deadline); err != nil {
 		return err
 	}
-	theirs, err := sim.ReadHandshake(c)
+	theirs, err := standin.ReadHandshake(c)
 	if err != nil {
 		return err
 	}
 	ours := theirs
 	_, _ = rand.Read(ours.NodeID[:])
 	ours.P2PAddress, ours.Agent, ours.OS = "forger-"+m.ID+text, "forger"+text, "linux"+text
-	if err := sim.WriteHandshake(c, ours); err != nil {
+	if err := standin.WriteHandshake(c, ours); err != nil {
 		return err
 	}
 	const goAway = 2 // logged by nodeos with the peer's name and its reason
@@ -190,5 +190,5 @@ func Attack(ctx context.Context, m *drill.Member, text string) error {
 	if err != nil {
 		return err
 	}
-	return sim.WriteMessage(c, goAway, json.RawMessage(body))
+	return standin.WriteMessage(c, goAway, json.RawMessage(body))
 }

@@ -21,8 +21,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager"
-	"roundtable/test/loopback"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // TestANewLeaderHasAppliedAll: entries committed under the previous leader are applied before the new leader's work begins, although the
@@ -137,7 +136,7 @@ func newWitness(t *testing.T) *witness {
 	c.Sandbox = true
 	c.Manager.ID, c.Manager.Home, c.Manager.Witness = "w1", t.TempDir(), true
 	for _, address := range []*string{&c.Manager.API, &c.Manager.Raft, &c.Manager.Gossip} {
-		*address = loopback.Address(t)
+		*address = kit.LoopbackAddress(t)
 	}
 	c.Cluster.Name, c.Cluster.Producers = "t", []string{"bp"}
 	if err := manager.PermitFounding(c.Manager.Home); err != nil {
@@ -207,7 +206,7 @@ func (w *witness) start() {
 // await polls until f returns no error.
 func (w *witness) await(what string, f func() error) {
 	w.t.Helper()
-	poll.Until(w.t, 20*time.Second, what, f)
+	kit.Await(w.t, 20*time.Second, what, f)
 }
 
 // propose sends a proposal through the probe, and retries while there is no leader.

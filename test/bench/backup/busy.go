@@ -17,12 +17,12 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/worker"
-	"roundtable/clock"
-	"roundtable/test/wan"
+	"roundtable/internal/clock"
+	"roundtable/test/fakes"
 )
 
 // busyLine is the line of all situations.
-var busyLine = wan.Config{Rate: 100e6 / 8, RoundTrip: 30 * time.Millisecond, Buffer: 200 * time.Millisecond, MTU: 1500}
+var busyLine = fakes.LineConfig{Rate: 100e6 / 8, RoundTrip: 30 * time.Millisecond, Buffer: 200 * time.Millisecond, MTU: 1500}
 
 const (
 	headStart   = 6 * time.Second  // of the transfer or of the disturbance
@@ -63,7 +63,7 @@ func varyRoute(ctx context.Context, n network) error {
 }
 
 // flood sends over one plain TCP connection until ctx ends.
-func flood(ctx context.Context, from, to *wan.Host) error {
+func flood(ctx context.Context, from, to *fakes.Host) error {
 	address := &net.TCPAddr{IP: to.Addr.AsSlice(), Port: 9001}
 	var listener net.Listener
 	if err := to.Run(func() (err error) { listener, err = net.ListenTCP("tcp", address); return err }); err != nil {

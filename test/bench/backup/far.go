@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/internal/lib/child"
-	"roundtable/test/wan"
+	"roundtable/internal/child"
+	"roundtable/internal/clock"
+	"roundtable/test/fakes"
 )
 
 // The hosts at the ends of the line. All are network namespaces without any other link.
@@ -29,7 +29,7 @@ const (
 type farStore struct {
 	program string // versitygw
 	dir     string
-	line    wan.Config
+	line    fakes.LineConfig
 }
 
 func (f *farStore) certificate() string { return filepath.Join(f.dir, "store.crt") }
@@ -52,20 +52,20 @@ func (f *farStore) createCertificate(ctx context.Context) error {
 
 // network is a line with its hosts.
 type network struct {
-	*wan.Line
-	client, neighbor, store *wan.Host
+	*fakes.Line
+	client, neighbor, store *fakes.Host
 }
 
 // with starts the store on a new network, and calls do on the client's host.
 func (f *farStore) with(ctx context.Context, do func(network) error) error {
-	neighbor, errNeighbor := wan.NewHost(netip.MustParseAddr(neighborHost))
-	near, errNear := wan.NewHost(netip.MustParseAddr(clientHost))
-	far, errFar := wan.NewHost(netip.MustParseAddr(storeHost))
+	neighbor, errNeighbor := fakes.NewHost(netip.MustParseAddr(neighborHost))
+	near, errNear := fakes.NewHost(netip.MustParseAddr(clientHost))
+	far, errFar := fakes.NewHost(netip.MustParseAddr(storeHost))
 	defer func() { _, _, _ = neighbor.Close(), near.Close(), far.Close() }()
 	if err := errors.Join(errNeighbor, errNear, errFar, os.Setenv("NO_PROXY", storeHost)); err != nil {
 		return err
 	}
-	line, err := wan.Connect(ctx, f.line, []*wan.Host{near, neighbor}, []*wan.Host{far})
+	line, err := fakes.ConnectHosts(ctx, f.line, []*fakes.Host{near, neighbor}, []*fakes.Host{far})
 	if err != nil {
 		return err
 	}

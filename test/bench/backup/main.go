@@ -22,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup/worker"
-	"roundtable/test/wan"
+	"roundtable/test/fakes"
 )
 
 func main() {
@@ -83,7 +83,7 @@ func run() error {
 	}
 	b := &bench{dir: *dir, source: filepath.Join(*dir, "source"), figures: map[string]map[string][]float64{}}
 	if *far != "" { // jumbo frames, so that simulating the line leaves CPU time for the tools
-		line := wan.Config{Rate: max(*mbit, 1) * 1e6 / 8, RoundTrip: *trip, Buffer: *trip, MTU: 9000}
+		line := fakes.LineConfig{Rate: max(*mbit, 1) * 1e6 / 8, RoundTrip: *trip, Buffer: *trip, MTU: 9000}
 		b.far = &farStore{program: *far, dir: *dir, line: line}
 		if err := b.far.createCertificate(ctx); err != nil {
 			return err

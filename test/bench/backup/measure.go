@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/lib/child"
+	"roundtable/internal/child"
 )
 
 // usage is the resources used by one run of a program.

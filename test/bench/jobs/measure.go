@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/clock"
+	"roundtable/internal/proc"
 )
 
 // result is what one phase measured.

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"roundtable/meter"
+	"roundtable/internal/textutil"
 )
 
 // report prints the results, and returns what went wrong in them.
@@ -28,7 +28,7 @@ func report(out io.Writer, results []result) (problems error) {
 	for _, r := range results {
 		for _, c := range r.members {
 			fmt.Fprintf(w, "%d\t%s\t%.2f %%\t%s\t%.2f %%\n",
-				r.hourly, c.name, 100*r.share(c.manager), meter.FormatSize(c.resident), 100*r.share(c.programs))
+				r.hourly, c.name, 100*r.share(c.manager), textutil.FormatSize(c.resident), 100*r.share(c.programs))
 		}
 	}
 	return errors.Join(problems, w.Flush())

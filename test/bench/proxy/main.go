@@ -19,16 +19,16 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/cmd/simnodeos/sim"
+	"roundtable/drill/standin"
 )
 
 func main() {
 	if len(os.Args) > 1 { // this program is also three of the servers
 		switch os.Args[1] {
 		case "nodeos":
-			os.Exit(sim.Main(os.Args[2:]))
+			os.Exit(standin.Main(os.Args[2:]))
 		case "public":
-			exit(public(os.Args[2], os.Args[3]))
+			exit(servePublicAPI(os.Args[2], os.Args[3]))
 		case ceiling:
 			exit(constant(os.Args[2]))
 		}

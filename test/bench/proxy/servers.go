@@ -16,10 +16,10 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/api/public"
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 	roundtable "roundtable/node"
-	"roundtable/publicapi"
 )
 
 // install installs missing Debian packages, if permitted.
@@ -214,8 +214,8 @@ func constant(listen string) error {
 	}))
 }
 
-// public serves the public API as a manager does, without the cluster.
-func public(target, listen string) error {
+// servePublicAPI serves the public API as a manager does, without the cluster.
+func servePublicAPI(target, listen string) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1) // as beside a signing key
 	}
@@ -242,19 +242,19 @@ func public(target, listen string) error {
 	if err != nil {
 		return err
 	}
-	server := publicapi.New(publicapi.Config{
+	server := public.New(public.Config{
 		Self: "m1", Node: target, Requests: 64, Running: func() bool { return true },
 		Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
-		Watch: func() (publicapi.Condition, <-chan struct{}) {
+		Watch: func() (public.Condition, <-chan struct{}) {
 			v, changed := monitor.View()
-			c := publicapi.Condition{Final: v.LIB}
+			c := public.Condition{Final: v.LIB}
 			if !v.Running {
 				c.Down = "it does not answer"
 			}
 			return c, changed
 		},
-		Settings: func() publicapi.Settings {
-			return publicapi.Settings{Origin: "*", Connections: 1000, Timeout: 10 * time.Second, Cache: 64 << 20}
+		Settings: func() public.Settings {
+			return public.Settings{Origin: "*", Connections: 1000, Timeout: 10 * time.Second, Cache: 64 << 20}
 		},
 	})
 	return server.Serve(ctx, l)

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/clock"
 	"roundtable/drill"
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/clock"
+	"roundtable/internal/proc"
 )
 
 const limitPercent = 2

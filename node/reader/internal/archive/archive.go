@@ -21,11 +21,10 @@ import (
 	"sync"
 
 	"roundtable/backup/store"
-	"roundtable/durable"
+	"roundtable/internal/durable"
+	"roundtable/internal/notify"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
-	"roundtable/node/reader/internal/dirlock"
-	"roundtable/notify"
 )
 
 // Archive is a chain of blocks. It is safe for concurrent use.
@@ -93,7 +92,7 @@ func Open(config Config) (_ *Archive, err error) {
 			return nil, err
 		}
 	}
-	if a.lock, err = dirlock.Lock(a.journal.dir); err != nil {
+	if a.lock, err = LockFolder(a.journal.dir); err != nil {
 		return nil, err
 	}
 	cacheDir := filepath.Join(config.Dir, "cache")

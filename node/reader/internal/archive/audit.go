@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/logkey"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )

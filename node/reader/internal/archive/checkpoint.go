@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"roundtable/backup/store"
-	"roundtable/durable"
-	"roundtable/logkey"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 )
 

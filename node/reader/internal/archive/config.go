@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/storemark"
+	"roundtable/node/reader/storemark"
 )
 
 var (

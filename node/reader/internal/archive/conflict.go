@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )

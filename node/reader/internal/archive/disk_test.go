@@ -16,7 +16,6 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
-	"roundtable/node/reader/internal/dirlock"
 )
 
 func flipByte(t tester, path string, offset int64) {
@@ -182,7 +181,7 @@ func TestADamagedCheckpointCanBeRemoved(t *testing.T) {
 func TestAFolderHasOneArchive(t *testing.T) {
 	a := open(t, newStore().config(t.TempDir()))
 	_, err := Open(a.config)
-	wantError(t, "a second Open", err, dirlock.ErrLocked)
+	wantError(t, "a second Open", err, ErrLocked)
 	must(t, a.Close())
 	wantError(t, "Append after Close", a.Append(mainChain(2, 2)[0]), ErrClosed)
 }

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/storemark"
 )
 
 // errTimeMismatch means that a block's timestamp is impossible on our chain.

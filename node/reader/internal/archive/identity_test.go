@@ -3,8 +3,8 @@ package archive
 import (
 	"testing"
 
-	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/storemark"
 )
 
 func openChain(t *testing.T, s *memoryStore, chainID string) *Archive {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 	"roundtable/node/reader/internal/block"
 )
 

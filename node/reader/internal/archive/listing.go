@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/clock"
+	"roundtable/internal/clock"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/storemark"
 )
 
 // oneBlock returns block id from the first intact one-block file in listed, or block.ErrNotFound.

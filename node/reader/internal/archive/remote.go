@@ -13,8 +13,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/storemark"
 )
 
 const (

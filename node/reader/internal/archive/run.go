@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"roundtable/backup/store"
-	"roundtable/clock"
-	"roundtable/internal/lib/backoff"
-	"roundtable/logkey"
-	"roundtable/notify"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
+	"roundtable/internal/logkey"
+	"roundtable/internal/notify"
 )
 
 const (

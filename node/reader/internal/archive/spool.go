@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/durable"
-	"roundtable/logkey"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )

@@ -15,7 +15,7 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
-	"roundtable/test/servers"
+	"roundtable/test/fakes"
 )
 
 func heapSize() int {
@@ -338,11 +338,11 @@ func TestRealStores(t *testing.T) {
 		check(t, dir, Config{Store: "file://" + dir})
 	})
 	t.Run("S3", func(t *testing.T) {
-		server := servers.S3(t)
+		server := fakes.S3(t)
 		must(t, os.Mkdir(filepath.Join(server.Dir, "blocks"), 0o700))
 		check(t, filepath.Join(server.Dir, "blocks", "eos"), Config{
 			Store: "s3://blocks/eos?region=us-east-1&endpoint=" + url.QueryEscape(server.URL),
-			Env:   []string{"AWS_ACCESS_KEY_ID=" + servers.RootKey, "AWS_SECRET_ACCESS_KEY=" + servers.RootSecret},
+			Env:   []string{"AWS_ACCESS_KEY_ID=" + fakes.S3RootKey, "AWS_SECRET_ACCESS_KEY=" + fakes.S3RootSecret},
 		})
 	})
 }

@@ -15,10 +15,10 @@ import (
 	weighted "golang.org/x/sync/semaphore"
 
 	"roundtable/backup"
-	"roundtable/internal/feature/storemark"
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/storemark"
 )
 
 const (

@@ -21,13 +21,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"roundtable/node/reader/internal/dmlogtest"
 	"roundtable/node/reader/internal/readertest"
-	"roundtable/test/files"
+	"roundtable/test/kit"
 )
 
 // run returns the lines of a nodeos that executes the blocks from first to last.
-func run(first, last uint32) []byte { return (&dmlogtest.Chain{Transactions: 1}).Run(first, last) }
+func run(first, last uint32) []byte { return (&readertest.Chain{Transactions: 1}).Run(first, last) }
 
 func convert(t *testing.T, input []byte, o Options) (Summary, error) {
 	o.Name = "input"
@@ -109,7 +108,7 @@ func TestFire(t *testing.T) {
 
 func TestOutcomes(t *testing.T) {
 	good, packed := run(2, 9), gzipped(run(2, 9))
-	same, other := dmlogtest.Chain{}, dmlogtest.Chain{Seed: 1}
+	same, other := readertest.Chain{}, readertest.Chain{Seed: 1}
 	for name, c := range map[string]struct {
 		input          []byte
 		start, stop    uint32
@@ -118,8 +117,8 @@ func TestOutcomes(t *testing.T) {
 	}{
 		"empty":          {error: "input has no deep-mind line"},
 		"ordinary log":   {input: []byte("info  nodeos started\n"), error: "no deep-mind line"},
-		"only a start":   {input: dmlogtest.Start(1), warning: "no accepted block"},
-		"no start":       {input: good[len(dmlogtest.Start(1)):], error: "input, line 1: START_BLOCK"},
+		"only a start":   {input: readertest.Start(1), warning: "no accepted block"},
+		"no start":       {input: good[len(readertest.Start(1)):], error: "input, line 1: START_BLOCK"},
 		"bad line":       {input: slices.Concat(good, []byte("DMLOG X\n"), good), blocks: 8, error: "input, line 37: "},
 		"inside a block": {input: good[:len(good)-11], blocks: 7, warning: "ends inside block 9"},
 		"inside a line":  {input: slices.Concat(good, []byte("DMLOG STA")), blocks: 8, warning: "inside line 37"},
@@ -217,7 +216,7 @@ func TestLaterRunContinues(t *testing.T) {
 
 	_, err = convert(t, run(2, 110), o)
 	expectError(t, err, "began at block 100")
-	_, err = convert(t, (&dmlogtest.Chain{Seed: 1}).Run(305, 320), o)
+	_, err = convert(t, (&readertest.Chain{Seed: 1}).Run(305, 320), o)
 	expectError(t, err, "contradicts")
 }
 
@@ -236,7 +235,7 @@ func TestCompleteRangesLeaveNoState(t *testing.T) {
 	mustConvert(t, run(2, 320), o)
 	expectFiles(t, dir, "merged-blocks/100", "merged-blocks/200")
 
-	_, err := convert(t, (&dmlogtest.Chain{Seed: 1}).Run(2, 320), o)
+	_, err := convert(t, (&readertest.Chain{Seed: 1}).Run(2, 320), o)
 	expectError(t, err, "another chain")
 }
 
@@ -263,7 +262,7 @@ func (f trigger) Write(p []byte) (int, error) {
 }
 
 func TestInterrupt(t *testing.T) {
-	chain := dmlogtest.Chain{Transactions: 1}
+	chain := readertest.Chain{Transactions: 1}
 	for _, grace := range []time.Duration{0, time.Hour} {
 		o, dir := folder(t)
 		ctx, interrupt := context.WithCancel(t.Context())
@@ -337,7 +336,7 @@ func TestRangesThatMeetInsideABundleCompleteIt(t *testing.T) {
 		whole, wholeDir := folder(t)
 		mustConvert(t, run(2, 405), whole)
 		const name = "/merged-blocks/0000000200.dbin.zst"
-		if files.Read(t, dir+name) != files.Read(t, wholeDir+name) {
+		if kit.ReadFile(t, dir+name) != kit.ReadFile(t, wholeDir+name) {
 			t.Errorf("%v: the joined bundle differs from that of one pass", order)
 		}
 	}

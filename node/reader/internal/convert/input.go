@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"roundtable/inflate"
+	"roundtable/internal/inflate"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/deepmind"
 )

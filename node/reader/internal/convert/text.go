@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/reader/internal/blockjson"
 )
 
 // textOutput prints each block in a single Write, so that consumers get it immediately.
@@ -18,7 +17,7 @@ type textOutput struct {
 
 func (t *textOutput) write(b *block.Block) (err error) {
 	if t.json != nil {
-		if t.line, err = blockjson.Append(t.line[:0], b.Payload); err != nil {
+		if t.line, err = block.AppendJSON(t.line[:0], b.Payload); err != nil {
 			return fmt.Errorf("block %d: %w", b.Number(), err)
 		}
 		if err := t.flush(t.json); err != nil {

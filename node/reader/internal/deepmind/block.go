@@ -5,7 +5,6 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -18,9 +17,9 @@ type openBlock struct {
 	input  int64  // total size of its lines
 
 	pending      operations // operations of the transaction whose trace comes next
-	limits       protobuf.Writer
+	limits       unpack.Writer
 	implicit     transactionOps
-	traces       protobuf.Writer // each trace's fields, except those from the block's header
+	traces       unpack.Writer // each trace's fields, except those from the block's header
 	traceEnds    []traceEnd
 	actions      uint64
 	inputActions uint64
@@ -28,7 +27,7 @@ type openBlock struct {
 	// Reusable scratch buffers.
 	binary          []byte
 	trace, failed   trace
-	scratch, shared protobuf.Writer
+	scratch, shared unpack.Writer
 	tree            creationTree
 }
 
@@ -202,7 +201,7 @@ func (b *openBlock) assemble(header block.Header) []byte {
 		from, previous = end.offset, end.offset-from
 	}
 
-	out := protobuf.Writer{Buf: make([]byte, 0, size)}
+	out := unpack.Writer{Buf: make([]byte, 0, size)}
 	out.Buf = append(append(out.Buf, b.scratch.Buf...), b.limits.Buf...)
 	for i, end := range b.traceEnds {
 		start := out.Begin(field.Block_UnfilteredTransactionTraces)
@@ -220,7 +219,7 @@ func (b *openBlock) assemble(header block.Header) []byte {
 	return out.Buf
 }
 
-func (b *openBlock) writeTraceFields(out *protobuf.Writer, i int) {
+func (b *openBlock) writeTraceFields(out *unpack.Writer, i int) {
 	from := 0
 	if i > 0 {
 		from = b.traceEnds[i-1].offset

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
 )
 
 type creationKind uint8
@@ -62,7 +62,7 @@ type creationTree struct {
 type walkStep struct{ node, parent int }
 
 // write writes the tree as fields of a trace: depth first, with children in the order of their creation.
-func (t *creationTree) write(out *protobuf.Writer, creations []creation) error {
+func (t *creationTree) write(out *unpack.Writer, creations []creation) error {
 	t.nodes = creations
 	t.next = 0
 	t.executed = 0
@@ -111,7 +111,7 @@ func (t *creationTree) executeNext() {
 	}
 }
 
-func (t *creationTree) writeRoot(out *protobuf.Writer, root int) {
+func (t *creationTree) writeRoot(out *unpack.Writer, root int) {
 	// Every node before root already has one entry in the output.
 	position := root
 	for t.walk = append(t.walk[:0], walkStep{root, -1}); len(t.walk) > 0; position++ {

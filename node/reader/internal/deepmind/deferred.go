@@ -5,7 +5,6 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -15,9 +14,9 @@ const afterActions = math.MaxUint32
 // transactionOps are operations that contain a transaction, deferred or implicit. The transaction stays in nodeos'
 // format until the ABIs for its actions are known.
 type transactionOps struct {
-	protobuf.Writer // for each operation, its other fields and then the transaction
-	list            []transactionOp
-	nextToWrite     int
+	unpack.Writer // for each operation, its other fields and then the transaction
+	list          []transactionOp
+	nextToWrite   int
 }
 
 type transactionOp struct {
@@ -27,8 +26,8 @@ type transactionOp struct {
 }
 
 type transactionKind struct {
-	message, transaction protobuf.Field
-	write                func(*protobuf.Writer, protobuf.Field, []byte, unpack.ActionJSON) error
+	message, transaction unpack.Field
+	write                func(*unpack.Writer, unpack.Field, []byte, unpack.ActionJSON) error
 }
 
 var (
@@ -47,7 +46,7 @@ func (o *transactionOps) reset() {
 }
 
 // add reads the transaction that ends the line, and records the operation whose fields begin at offset from.
-func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32, from int, scratch *protobuf.Writer) {
+func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32, from int, scratch *unpack.Writer) {
 	op := transactionOp{kind: kind, action: action, fields: span{from, len(o.Buf)}}
 	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
 	op.transaction = span{op.fields.to, len(o.Buf)}
@@ -61,7 +60,7 @@ func (o *transactionOps) add(w *wordReader, kind *transactionKind, action uint32
 func (o *transactionOps) skip() { o.nextToWrite = len(o.list) }
 
 // write writes the operations of all actions up to and including action, unless already written or skipped.
-func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
+func (o *transactionOps) write(out *unpack.Writer, action uint32, json unpack.ActionJSON) {
 	for ; o.nextToWrite < len(o.list) && o.list[o.nextToWrite].action <= action; o.nextToWrite++ {
 		op := &o.list[o.nextToWrite]
 		start := out.Begin(op.kind.message)

@@ -4,7 +4,6 @@ import (
 	"unsafe"
 
 	"roundtable/chain/abi"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -79,7 +78,7 @@ func (a *abis) appendAction(dst []byte, account, action unpack.Name, data []byte
 }
 
 // writeJSON writes the JSON of data as a field.
-func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, account unpack.Name, find lookup, name, data []byte) {
+func (a *abis) writeJSON(out *unpack.Writer, f unpack.Field, account unpack.Name, find lookup, name, data []byte) {
 	if len(data) > 0 && a.current[account] != nil {
 		start := out.Begin(f)
 		out.Buf = a.appendData(out.Buf, account, find, name, data)

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/lib/proc"
+	"roundtable/internal/proc"
 )
 
 // hasMemory reports whether this process can allocate size more bytes. Go cannot recover from a failed allocation. On

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -23,8 +22,8 @@ func (s span) of(buf []byte) []byte { return buf[s.from:s.to] }
 // operations are the state changes that nodeos prints before the transaction's trace. Most are encoded immediately, as
 // TransactionTrace fields. Those that include JSON are encoded after the trace, which may change the ABIs.
 type operations struct {
-	limits    protobuf.Writer
-	encoded   protobuf.Writer // features, permissions, RAM corrections and tables
+	limits    unpack.Writer
+	encoded   unpack.Writer // features, permissions, RAM corrections and tables
 	ram       ramOps
 	rows      rowOps
 	deferred  transactionOps
@@ -107,7 +106,7 @@ func (w *wordReader) actionIndex() uint64 { return uint64(w.uint32("action index
 func (b *openBlock) readLimit(w *wordReader) {
 	kind := w.next("kind of limit")
 	out := &b.pending.limits
-	f := protobuf.Field(field.TransactionTrace_RlimitOps)
+	f := unpack.Field(field.TransactionTrace_RlimitOps)
 	if string(kind) == "CONFIG" || string(kind) == "STATE" {
 		out = &b.limits
 		f = field.Block_RlimitOps
@@ -123,7 +122,7 @@ func (b *openBlock) readLimit(w *wordReader) {
 }
 
 // readTable parses "INS|REM action code scope table payer".
-func readTable(out *protobuf.Writer, w *wordReader) {
+func readTable(out *unpack.Writer, w *wordReader) {
 	const tableRemove = 2 // a table has no update
 	op := w.opType()
 	switch op {
@@ -143,7 +142,7 @@ func readTable(out *protobuf.Writer, w *wordReader) {
 }
 
 // readPermission parses "INS|UPD|REM action [id] json".
-func readPermission(out *protobuf.Writer, w *wordReader) {
+func readPermission(out *unpack.Writer, w *wordReader) {
 	op := w.opType()
 	start := out.Begin(field.TransactionTrace_PermOps)
 	out.Uint(field.PermOp_Operation, op)
@@ -164,7 +163,7 @@ func readPermission(out *protobuf.Writer, w *wordReader) {
 }
 
 // readFeature parses "ACTIVATE digest json" or "PRE_ACTIVATE action digest json".
-func readFeature(out *protobuf.Writer, w *wordReader) {
+func readFeature(out *unpack.Writer, w *wordReader) {
 	kind := w.next("operation")
 	start := out.Begin(field.TransactionTrace_FeatureOps)
 	out.Bytes(field.FeatureOp_Kind, kind)

@@ -5,7 +5,7 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
 )
 
 // enum maps the words of a line to the values of a protobuf enum.
@@ -39,7 +39,7 @@ func (w *wordReader) enum(what string, values enum) int64 {
 }
 
 type ramOps struct {
-	protobuf.Writer
+	unpack.Writer
 	removals []span // operations that dequeue a deferred transaction, except those dropped by a failure
 	undone   int    // before this offset, only removals are written
 }
@@ -84,7 +84,7 @@ const (
 )
 
 // write writes the selected operations in the order of their lines.
-func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
+func (o *ramOps) write(out *unpack.Writer, selected ramSelection) {
 	next := o.undone
 	for _, removal := range o.removals {
 		if selected&ramOthers != 0 && next < removal.from {
@@ -101,7 +101,7 @@ func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
 }
 
 // readRAMCorrection parses "action id key payer delta".
-func readRAMCorrection(out *protobuf.Writer, w *wordReader) {
+func readRAMCorrection(out *unpack.Writer, w *wordReader) {
 	w.actionIndex() // the protobuf message has no field for it
 	start := out.Begin(field.TransactionTrace_RamCorrectionOps)
 	out.Bytes(field.RAMCorrectionOp_CorrectionId, w.text("correction id"))

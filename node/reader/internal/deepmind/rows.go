@@ -7,13 +7,12 @@ import (
 
 	"roundtable/chain/abi"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
 type rowOps struct {
-	protobuf.Writer // the fields of each DBOp, without its JSON
-	list            []rowOp
+	unpack.Writer // the fields of each DBOp, without its JSON
+	list          []rowOp
 }
 
 type rowOp struct {
@@ -63,7 +62,7 @@ func (o *rowOps) read(w *wordReader) {
 	o.list = append(o.list, row)
 }
 
-func (o *rowOps) writeData(w *wordReader, f protobuf.Field, text []byte) span {
+func (o *rowOps) writeData(w *wordReader, f unpack.Field, text []byte) span {
 	if len(text) == 0 {
 		return span{}
 	}
@@ -74,7 +73,7 @@ func (o *rowOps) writeData(w *wordReader, f protobuf.Field, text []byte) span {
 }
 
 // write writes the operations from index first as trace fields, using the current ABIs for their JSON.
-func (o *rowOps) write(out *protobuf.Writer, first int, abis *abis) {
+func (o *rowOps) write(out *unpack.Writer, first int, abis *abis) {
 	for i := first; i < len(o.list); i++ {
 		row := &o.list[i]
 		start := out.Begin(field.TransactionTrace_DbOps)

@@ -6,7 +6,6 @@ import (
 	"roundtable/chain/abi"
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -104,7 +103,7 @@ func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
 	out.Buf = append(out.Buf, b.scratch.Buf...)
 }
 
-func writeOrigin(out *protobuf.Writer, origin []byte) {
+func writeOrigin(out *unpack.Writer, origin []byte) {
 	r := unpack.NewReader(origin)
 	out.Hex(field.ActionTrace_TransactionId, r.Digest())
 	out.Uint(field.ActionTrace_BlockNum, uint64(r.Uint32()))
@@ -114,7 +113,7 @@ func writeOrigin(out *protobuf.Writer, origin []byte) {
 	}
 }
 
-func (a *actionTrace) write(out *protobuf.Writer, index uint32, origin []byte, abis *abis) {
+func (a *actionTrace) write(out *unpack.Writer, index uint32, origin []byte, abis *abis) {
 	start := out.Begin(field.TransactionTrace_ActionTraces)
 	if a.hasReceipt {
 		a.receipt.write(out)
@@ -144,7 +143,7 @@ func (a *actionTrace) write(out *protobuf.Writer, index uint32, origin []byte, a
 	out.End(start)
 }
 
-func (a *actionReceipt) write(out *protobuf.Writer) {
+func (a *actionReceipt) write(out *unpack.Writer) {
 	start := out.Begin(field.ActionTrace_Receipt)
 	a.receiver.Write(out, field.ActionReceipt_Receiver)
 	out.Hex(field.ActionReceipt_Digest, a.digest)

@@ -16,10 +16,10 @@ import (
 	"connectrpc.com/grpchealth"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"roundtable/internal/security"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/firehose"
 	"roundtable/node/reader/internal/readertest"
-	"roundtable/security"
 )
 
 func tokenOrMember(c Credentials) error {

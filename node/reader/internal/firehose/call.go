@@ -12,7 +12,7 @@ import (
 
 	"connectrpc.com/connect"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 // writeChunk is how many bytes a client must read within Limits.SendTimeout.

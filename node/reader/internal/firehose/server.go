@@ -20,7 +20,7 @@ import (
 	"connectrpc.com/connect"
 	"golang.org/x/time/rate"
 
-	"roundtable/meter"
+	"roundtable/internal/metrics"
 	"roundtable/node/reader/internal/block"
 )
 
@@ -51,7 +51,7 @@ type Server struct {
 
 	connections                  atomic.Int64
 	opened, blocks, undos, bytes atomic.Uint64
-	refused                      meter.Tally
+	refused                      metrics.Tally
 }
 
 // NewServer returns a server that does nothing until Serve is called.

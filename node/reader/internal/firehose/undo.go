@@ -8,7 +8,7 @@ import (
 
 	"connectrpc.com/connect"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 )
 

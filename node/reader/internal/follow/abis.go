@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 	"roundtable/node/reader/internal/deepmind"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/durable"
-	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/durable"
+	"roundtable/internal/fsutil"
 	"roundtable/node/reader/internal/deepmind"
 )
 

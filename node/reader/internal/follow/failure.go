@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/deepmind"
 )

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/durable"
+	"roundtable/internal/durable"
 )
 
 const pieceExtension = ".dmlog"

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/clock"
-	"roundtable/durable"
-	"roundtable/internal/lib/backoff"
-	"roundtable/logkey"
+	"roundtable/internal/backoff"
+	"roundtable/internal/clock"
+	"roundtable/internal/durable"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/block"
 )
 

@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/reader/internal/dmlogtest"
 	"roundtable/node/reader/internal/readertest"
-	"roundtable/test/poll"
+	"roundtable/test/kit"
 )
 
 // sink is a Sink that can fail, and lose what was not synced.
@@ -59,14 +58,14 @@ type fixture struct {
 	*Follower
 	t      *testing.T
 	folder Folder
-	chain  dmlogtest.Chain
+	chain  readertest.Chain
 	sink   sink
 	stop   func()
 }
 
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
-	return &fixture{t: t, folder: In(t.TempDir()), chain: dmlogtest.Chain{Transactions: 2}}
+	return &fixture{t: t, folder: In(t.TempDir()), chain: readertest.Chain{Transactions: 2}}
 }
 
 func (f *fixture) must(err error) {
@@ -114,7 +113,7 @@ func (f *fixture) piece(lines ...[]byte) {
 
 func (f *fixture) await(what string, done func() bool) {
 	f.t.Helper()
-	poll.Value(f.t, time.Minute, what, f.Status, func(Status) bool { return done() })
+	kit.AwaitValue(f.t, time.Minute, what, f.Status, func(Status) bool { return done() })
 }
 
 func (f *fixture) awaitBlock(number uint32) {

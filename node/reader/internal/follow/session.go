@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 	"roundtable/node/reader/internal/deepmind"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"roundtable/logkey"
+	"roundtable/internal/logkey"
 )
 
 const (

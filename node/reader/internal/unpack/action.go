@@ -1,9 +1,6 @@
 package unpack
 
-import (
-	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
-)
+import "roundtable/node/reader/internal/pb/field"
 
 const (
 	permissionLevelSize = 2 * nameSize
@@ -31,7 +28,7 @@ func (r *Reader) Action() Action {
 }
 
 // Write writes an Action as field f. It calls json only if it is non-nil and there is data.
-func (a Action) Write(w *protobuf.Writer, f protobuf.Field, json ActionJSON) {
+func (a Action) Write(w *Writer, f Field, json ActionJSON) {
 	action := w.Begin(f)
 	a.Account.Write(w, field.Action_Account)
 	a.Name.Write(w, field.Action_Name)

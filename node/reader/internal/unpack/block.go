@@ -5,7 +5,6 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 const (
@@ -23,14 +22,14 @@ const (
 	minReceiptSize = 7
 )
 
-func writeIdentity(w *protobuf.Writer, id block.ID) {
+func writeIdentity(w *Writer, id block.ID) {
 	w.Hex(field.Block_Id, id[:])
 	w.Uint(field.Block_Number, uint64(id.Number()))
 	w.Uint(field.Block_Version, blockVersion)
 }
 
 // signedBlock writes the fields of a Block that come from a signed_block, and returns its parent and time.
-func signedBlock(w *protobuf.Writer, r *Reader) block.Header {
+func signedBlock(w *Writer, r *Reader) block.Header {
 	header := signedHeader(w, r)
 	count := 0
 	for index := range r.each(minReceiptSize) {
@@ -42,7 +41,7 @@ func signedBlock(w *protobuf.Writer, r *Reader) block.Header {
 	return header
 }
 
-func signedHeader(w *protobuf.Writer, r *Reader) block.Header {
+func signedHeader(w *Writer, r *Reader) block.Header {
 	start := w.Begin(field.Block_Header)
 	header := block.Header{Time: r.BlockTime()}
 	w.Time(field.BlockHeader_Timestamp, header.Time)
@@ -67,7 +66,7 @@ func signedHeader(w *protobuf.Writer, r *Reader) block.Header {
 	return header
 }
 
-func decodedExtensions(w *protobuf.Writer, list *Reader) error {
+func decodedExtensions(w *Writer, list *Reader) error {
 	for range list.each(minExtensionSize) {
 		kind := list.Uint16()
 		r := NewReader(list.Bytes())
@@ -92,13 +91,13 @@ func decodedExtensions(w *protobuf.Writer, list *Reader) error {
 	return nil
 }
 
-func digests(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func digests(w *Writer, f Field, r *Reader) {
 	for range r.each(digestSize) {
 		w.Element(f, r.Digest())
 	}
 }
 
-func receipt(w *protobuf.Writer, r *Reader, index int) {
+func receipt(w *Writer, r *Reader, index int) {
 	start := w.Begin(field.Block_UnfilteredTransactions)
 	header := r.ReceiptHeader()
 	w.Int(field.TransactionReceipt_Status, int64(header.Status))

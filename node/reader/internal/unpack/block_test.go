@@ -7,7 +7,6 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/antelope"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -91,7 +90,7 @@ const stateText = `
 	pending_schedule { schedule_lib_num: 4 schedule_hash: $D schedule_v2 {} }
 	activated_protocol_features { protocol_features: [$C, $D] }`
 
-func legacyBlock(w *protobuf.Writer, state []byte) error {
+func legacyBlock(w *unpack.Writer, state []byte) error {
 	_, err := unpack.LegacyBlock(w, state)
 	return err
 }
@@ -121,7 +120,7 @@ const savannaText = `
 
 // savannaWith leaves one of the line's values open.
 func savannaWith(set func(unpack.Savanna, []byte) unpack.Savanna) conversion {
-	return func(w *protobuf.Writer, input []byte) error {
+	return func(w *unpack.Writer, input []byte) error {
 		_, err := unpack.SavannaBlock(w, set(savanna, input))
 		return err
 	}
@@ -171,11 +170,11 @@ func TestHeaders(t *testing.T) {
 		ID: block.ID(blockID(10)), Parent: block.ID(blockID(9)), LIB: 6,
 		Time: time.Date(2000, 1, 1, 0, 0, 1, 5e8, time.UTC),
 	}
-	if got := must(unpack.LegacyBlock(&protobuf.Writer{}, join(stateStart, u8(1), blockWith()))); got != want {
+	if got := must(unpack.LegacyBlock(&unpack.Writer{}, join(stateStart, u8(1), blockWith()))); got != want {
 		t.Errorf("legacy: %+v", got)
 	}
 	want.LIB = 8
-	if got := must(unpack.SavannaBlock(&protobuf.Writer{}, savanna)); got != want {
+	if got := must(unpack.SavannaBlock(&unpack.Writer{}, savanna)); got != want {
 		t.Errorf("Savanna: %+v", got)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 	"roundtable/node/tx"
 )
@@ -95,7 +94,7 @@ var placeholders = strings.NewReplacer(
 )
 
 // A conversion is a function under test with one input left open.
-type conversion func(w *protobuf.Writer, input []byte) error
+type conversion func(w *unpack.Writer, input []byte) error
 
 // sample is a valid input with the message that it must give.
 type sample struct {
@@ -118,7 +117,7 @@ func samples() []sample {
 func (s sample) parse(t testing.TB, input []byte) (proto.Message, error) {
 	t.Helper()
 	const before = "earlier fields"
-	w := protobuf.Writer{Buf: []byte(before)}
+	w := unpack.Writer{Buf: []byte(before)}
 	if err := s.convert(&w, input); err != nil {
 		return nil, err
 	}
@@ -145,7 +144,7 @@ func (s sample) check(t *testing.T) {
 
 func wantError(t *testing.T, convert conversion, input []byte, want string) {
 	t.Helper()
-	if err := convert(&protobuf.Writer{}, input); err == nil || !strings.Contains(err.Error(), want) {
+	if err := convert(&unpack.Writer{}, input); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got the error %v, want one with %q", err, want)
 	}
 }

@@ -2,7 +2,7 @@
 // the conversions that need no state: blocks, transactions, exceptions, and the JSON of resource limits, permissions
 // and protocol features.
 //
-// Everything goes straight from the input to a protobuf.Writer, and the common cases allocate nothing. No input is
+// Everything goes straight from the input to a Writer, and the common cases allocate nothing. No input is
 // trusted: time and memory are proportional to input size. After an error, the Writer holds an unfinished message that
 // the caller must discard.
 //

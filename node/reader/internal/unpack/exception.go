@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // Exception is an encoded Exception message, or nil if there is none.
@@ -14,7 +13,7 @@ type Exception []byte
 // Exception reads an fc::exception. It omits the host, thread and time of each log message, which differ between
 // nodes. Unlike the other conversions it allocates, which is fine because blocks rarely contain failures.
 func (r *Reader) Exception() Exception {
-	w := protobuf.Writer{Buf: make([]byte, 0, 512)}
+	w := Writer{Buf: make([]byte, 0, 512)}
 	w.Int(field.Exception_Code, int64(int32(r.Int64())))
 	w.Text(field.Exception_Name, r.Bytes())
 	w.Text(field.Exception_Message, r.Bytes())
@@ -30,13 +29,13 @@ func (r *Reader) Exception() Exception {
 }
 
 // Write writes the exception, if there is one, as field f.
-func (e Exception) Write(w *protobuf.Writer, f protobuf.Field) {
+func (e Exception) Write(w *Writer, f Field) {
 	if e != nil {
 		w.Element(f, e)
 	}
 }
 
-func logMessage(w *protobuf.Writer, v variant) error {
+func logMessage(w *Writer, v variant) error {
 	if v.kind != variantObject {
 		return errors.New("it is not an object")
 	}

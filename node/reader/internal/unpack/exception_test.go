@@ -7,7 +7,6 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -39,7 +38,7 @@ func exceptionOf(messages ...[]byte) []byte {
 	return join(u64(3050003), str("assert_exception"), str("it failed"), list(messages...))
 }
 
-func exception(w *protobuf.Writer, data []byte) error {
+func exception(w *unpack.Writer, data []byte) error {
 	r := unpack.NewReader(data)
 	r.Exception().Write(w, field.TransactionTrace_Exception)
 	return r.Finish()
@@ -114,7 +113,7 @@ func TestBadExceptions(t *testing.T) {
 }
 
 func TestNoExceptionWritesNothing(t *testing.T) {
-	var w protobuf.Writer
+	var w unpack.Writer
 	if unpack.Exception(nil).Write(&w, field.TransactionTrace_Exception); len(w.Buf) > 0 {
 		t.Errorf("%x", w.Buf)
 	}

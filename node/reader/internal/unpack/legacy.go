@@ -7,12 +7,11 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // LegacyBlock converts the block state of an ACCEPTED_BLOCK line, from any release of Leap or Spring. It appends the
 // fields of a Block, except the traces, the operations and their counts.
-func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
+func LegacyBlock(w *Writer, state []byte) (block.Header, error) {
 	r := NewReader(state)
 	number := r.Uint32()
 	lib := consensusState(w, &r)
@@ -62,7 +61,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 
 // consensusState converts a block_header_state_common, after the block number, and returns the last irreversible block
 // number.
-func consensusState(w *protobuf.Writer, r *Reader) (lib uint32) {
+func consensusState(w *Writer, r *Reader) (lib uint32) {
 	w.Uint(field.Block_DposProposedIrreversibleBlocknum, uint64(r.Uint32()))
 	lib = r.Uint32()
 	w.Uint(field.Block_DposIrreversibleBlocknum, uint64(lib))
@@ -95,7 +94,7 @@ func consensusState(w *protobuf.Writer, r *Reader) (lib uint32) {
 	return lib
 }
 
-func pendingSchedule(w *protobuf.Writer, r *Reader) {
+func pendingSchedule(w *Writer, r *Reader) {
 	start := w.Begin(field.Block_PendingSchedule)
 	w.Uint(field.PendingProducerSchedule_ScheduleLibNum, uint64(r.Uint32()))
 	w.Bytes(field.PendingProducerSchedule_ScheduleHash, r.Digest())

@@ -1,9 +1,6 @@
 package unpack
 
-import (
-	"roundtable/chain/abi"
-	"roundtable/node/reader/internal/protobuf"
-)
+import "roundtable/chain/abi"
 
 const nameSize = 8
 
@@ -23,7 +20,7 @@ func (n Name) Append(dst []byte) []byte { return abi.AppendName(dst, uint64(n)) 
 func (n Name) String() string { return string(n.Append(nil)) }
 
 // Write writes the name's text as field f.
-func (n Name) Write(w *protobuf.Writer, f protobuf.Field) {
+func (n Name) Write(w *Writer, f Field) {
 	if n != 0 {
 		start := w.Begin(f)
 		w.Buf = n.Append(w.Buf)

@@ -4,11 +4,10 @@ import (
 	"fmt"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // ResourceLimit converts the JSON of an RLIMIT_OP line into the RlimitOp field that kind selects.
-func ResourceLimit(w *protobuf.Writer, kind, json []byte) error {
+func ResourceLimit(w *Writer, kind, json []byte) error {
 	for i := range resourceLimits {
 		if p := &resourceLimits[i]; p.key == string(kind) {
 			return convert(w, p, json, 0)
@@ -18,23 +17,23 @@ func ResourceLimit(w *protobuf.Writer, kind, json []byte) error {
 }
 
 // Permission writes the JSON of a PERM_OP INS or REM line as a PermissionObject in field f.
-func Permission(w *protobuf.Writer, f protobuf.Field, id uint64, json []byte) error {
+func Permission(w *Writer, f Field, id uint64, json []byte) error {
 	return convert(w, &property{"permission", f, asPermission, permission}, json, id)
 }
 
 // PermissionChange converts the JSON of a PERM_OP UPD line into the old and the new permission of a PermOp.
-func PermissionChange(w *protobuf.Writer, id uint64, json []byte) error {
+func PermissionChange(w *Writer, id uint64, json []byte) error {
 	c := converter{scanner: scanner{text: json}, w: w, permissionID: id}
 	c.object(permissionChange)
 	return wrapError("JSON", c.finish())
 }
 
 // Feature writes the JSON of a FEATURE_OP line as a Feature in field f.
-func Feature(w *protobuf.Writer, f protobuf.Field, json []byte) error {
+func Feature(w *Writer, f Field, json []byte) error {
 	return convert(w, &property{"feature", f, asMessage, feature}, json, 0)
 }
 
-func convert(w *protobuf.Writer, p *property, json []byte, permissionID uint64) error {
+func convert(w *Writer, p *property, json []byte, permissionID uint64) error {
 	c := converter{scanner: scanner{text: json}, w: w, permissionID: permissionID}
 	c.message(p)
 	return wrapError("JSON", c.finish())

@@ -6,24 +6,23 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
 func limit(kind string) conversion {
 	word := []byte(kind)
-	return func(w *protobuf.Writer, json []byte) error { return unpack.ResourceLimit(w, word, json) }
+	return func(w *unpack.Writer, json []byte) error { return unpack.ResourceLimit(w, word, json) }
 }
 
-func permission(w *protobuf.Writer, json []byte) error {
+func permission(w *unpack.Writer, json []byte) error {
 	return unpack.Permission(w, field.PermOp_NewPerm, 7, json)
 }
 
-func permissionChange(w *protobuf.Writer, json []byte) error {
+func permissionChange(w *unpack.Writer, json []byte) error {
 	return unpack.PermissionChange(w, 7, json)
 }
 
-func feature(w *protobuf.Writer, json []byte) error {
+func feature(w *unpack.Writer, json []byte) error {
 
 	return unpack.Feature(w, field.FeatureOp_Feature, json)
 }

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 const (
@@ -23,7 +22,7 @@ const (
 )
 
 // packedTransaction writes the id and the packed_transaction of a receipt.
-func packedTransaction(w *protobuf.Writer, r *Reader) {
+func packedTransaction(w *Writer, r *Reader) {
 	start := w.Begin(field.TransactionReceipt_PackedTransaction)
 	signatures(w, field.PackedTransaction_Signatures, r)
 	compression := r.Uint8()

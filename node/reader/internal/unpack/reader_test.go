@@ -8,7 +8,6 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -38,7 +37,7 @@ func TestACountMustFitTheData(t *testing.T) {
 func TestReceiptHeader(t *testing.T) {
 	sample{
 		name: "receipt", message: &antelope.TransactionTrace{}, input: join(u8(2), u32(100), varuint(300)),
-		convert: func(w *protobuf.Writer, data []byte) error {
+		convert: func(w *unpack.Writer, data []byte) error {
 			r := unpack.NewReader(data)
 			r.ReceiptHeader().Write(w, field.TransactionTrace_Receipt)
 			return r.Finish()

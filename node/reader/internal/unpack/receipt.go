@@ -3,7 +3,6 @@ package unpack
 import (
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // statuses is indexed by nodeos' status codes.
@@ -31,7 +30,7 @@ func (r *Reader) ReceiptHeader() ReceiptHeader {
 }
 
 // Write writes a TransactionReceiptHeader as field f.
-func (h ReceiptHeader) Write(w *protobuf.Writer, f protobuf.Field) {
+func (h ReceiptHeader) Write(w *Writer, f Field) {
 	start := w.Begin(f)
 	w.Int(field.TransactionReceiptHeader_Status, int64(h.Status))
 	w.Uint(field.TransactionReceiptHeader_CpuUsageMicroSeconds, uint64(h.CPU))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
 )
 
 func TestEveryFieldIsConverted(t *testing.T) {
@@ -27,7 +27,7 @@ func TestTruncatedInputIsAnError(t *testing.T) {
 }
 
 func TestCommonCasesAllocateNothing(t *testing.T) {
-	w := protobuf.Writer{Buf: make([]byte, 0, 64<<10)}
+	w := unpack.Writer{Buf: make([]byte, 0, 64<<10)}
 	for _, s := range samples() {
 		allocs := testing.AllocsPerRun(10, func() {
 			w.Reset()
@@ -63,7 +63,7 @@ func FuzzConversions(f *testing.F) {
 		s := all[int(which)%len(all)]
 		original := bytes.Clone(input)
 		_, _ = s.parse(t, input) // it may refuse, but what it writes must be well-formed
-		var w protobuf.Writer
+		var w unpack.Writer
 		_ = s.convert(&w, input)
 		if len(w.Buf) > 4096+32*len(input) {
 			t.Errorf("%s: %d bytes from %d", s.name, len(w.Buf), len(input))

@@ -5,7 +5,6 @@ import (
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // Savanna holds the values of an ACCEPTED_BLOCK_V2 line, which Spring prints starting with the first transition block.
@@ -17,7 +16,7 @@ type Savanna struct {
 }
 
 // SavannaBlock appends the fields of a Block, except the traces, the operations and their counts.
-func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
+func SavannaBlock(w *Writer, s Savanna) (block.Header, error) {
 	writeIdentity(w, s.ID)
 	signed := NewReader(s.Block)
 	header := signedBlock(w, &signed)
@@ -49,7 +48,7 @@ func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
 	return header, nil
 }
 
-func finalityData(w *protobuf.Writer, r *Reader) {
+func finalityData(w *Writer, r *Reader) {
 	start := w.Begin(field.Block_FinalityData)
 	w.Uint(field.FinalityData_MajorVersion, uint64(r.Uint32()))
 	w.Uint(field.FinalityData_MinorVersion, uint64(r.Uint32()))
@@ -68,7 +67,7 @@ func finalityData(w *protobuf.Writer, r *Reader) {
 }
 
 // finalizerPolicy converts a finalizer_policy_with_string_key: nodeos has already turned the BLS keys into strings.
-func finalizerPolicy(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func finalizerPolicy(w *Writer, f Field, r *Reader) {
 	const minFinalizerSize = 1 + 8 + 1
 	start := w.Begin(f)
 	w.Uint(field.FinalizerPolicy_Generation, uint64(r.Uint32()))

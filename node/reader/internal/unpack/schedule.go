@@ -4,11 +4,10 @@ import (
 	"fmt"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 // keySchedule writes a ProducerSchedule, the old form with one key per producer.
-func keySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func keySchedule(w *Writer, f Field, r *Reader) {
 	start := w.Begin(f)
 	w.Uint(field.ProducerSchedule_Version, uint64(r.Uint32()))
 	for range r.each(nameSize + minKeySize) {
@@ -21,7 +20,7 @@ func keySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 }
 
 // authoritySchedule writes a ProducerAuthoritySchedule.
-func authoritySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func authoritySchedule(w *Writer, f Field, r *Reader) {
 	start := w.Begin(f)
 	w.Uint(field.ProducerAuthoritySchedule_Version, uint64(r.Uint32()))
 	for range r.each(nameSize) {
@@ -33,7 +32,7 @@ func authoritySchedule(w *protobuf.Writer, f protobuf.Field, r *Reader) {
 	w.End(start)
 }
 
-func signingAuthority(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func signingAuthority(w *Writer, f Field, r *Reader) {
 	if version := r.Varuint(); version != 0 {
 		r.Fail(fmt.Errorf("a block signing authority has the unknown version %d", version))
 	}

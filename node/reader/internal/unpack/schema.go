@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 type valueKind uint8
@@ -29,7 +28,7 @@ const (
 // property maps a member of a JSON object to a field.
 type property struct {
 	key    string
-	field  protobuf.Field
+	field  Field
 	kind   valueKind
 	schema schema // set for a message
 }
@@ -41,7 +40,7 @@ type schema []property
 // converter turns JSON into fields according to a schema.
 type converter struct {
 	scanner
-	w            *protobuf.Writer
+	w            *Writer
 	permissionID uint64
 }
 

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 )
 
 const minExtensionSize = 3
 
 // SignedTransaction writes a signed_transaction as field f. It calls json, which may be nil, for each action.
-func SignedTransaction(w *protobuf.Writer, f protobuf.Field, data []byte, json ActionJSON) error {
+func SignedTransaction(w *Writer, f Field, data []byte, json ActionJSON) error {
 	r := NewReader(data)
 	start := w.Begin(f)
 	transaction(w, field.SignedTransaction_Transaction, &r, json)
@@ -24,7 +23,7 @@ func SignedTransaction(w *protobuf.Writer, f protobuf.Field, data []byte, json A
 }
 
 // Transaction writes the transaction at the start of data as a SignedTransaction without signatures.
-func Transaction(w *protobuf.Writer, f protobuf.Field, data []byte, json ActionJSON) error {
+func Transaction(w *Writer, f Field, data []byte, json ActionJSON) error {
 	r := NewReader(data)
 	start := w.Begin(f)
 	transaction(w, field.SignedTransaction_Transaction, &r, json)
@@ -40,7 +39,7 @@ func wrapError(structure string, err error) error {
 	return fmt.Errorf("%s: %w", structure, err)
 }
 
-func transaction(w *protobuf.Writer, f protobuf.Field, r *Reader, json ActionJSON) {
+func transaction(w *Writer, f Field, r *Reader, json ActionJSON) {
 	start := w.Begin(f)
 
 	header := w.Begin(field.Transaction_Header)
@@ -62,7 +61,7 @@ func transaction(w *protobuf.Writer, f protobuf.Field, r *Reader, json ActionJSO
 	w.End(start)
 }
 
-func extensions(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+func extensions(w *Writer, f Field, r *Reader) {
 	for range r.each(minExtensionSize) {
 		start := w.Begin(f)
 		w.Uint(field.Extension_Type, uint64(r.Uint16()))

@@ -7,7 +7,6 @@ import (
 
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
-	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
 )
 
@@ -44,11 +43,11 @@ const transactionText = `transaction {
 	extensions { type: 4 data: "x" }
 }`
 
-func signed(w *protobuf.Writer, data []byte) error {
+func signed(w *unpack.Writer, data []byte) error {
 	return unpack.SignedTransaction(w, field.TrxOp_Transaction, data, describeAction)
 }
 
-func unsigned(w *protobuf.Writer, data []byte) error {
+func unsigned(w *unpack.Writer, data []byte) error {
 	return unpack.Transaction(w, field.TrxOp_Transaction, data, describeAction)
 }
 
@@ -111,7 +110,7 @@ func TestBadPackedTransactions(t *testing.T) {
 	} {
 		wantError(t, savannaBlock, blockWith(receipt), want)
 		// A pooled inflater must survive each of them.
-		must(0, savannaBlock(&protobuf.Writer{}, blockWith(packedReceipt(1, deflate(transaction)))))
+		must(0, savannaBlock(&unpack.Writer{}, blockWith(packedReceipt(1, deflate(transaction)))))
 	}
 	wantError(t, signed, join(transaction, list(), list(), u8(0)), "1 bytes follow")
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"roundtable/internal/lib/stablejson"
+	"roundtable/internal/textutil"
 )
 
 // maxVariantDepth is nodeos' nesting limit for JSON.
@@ -101,7 +101,7 @@ func (v variant) appendJSON(dst []byte) []byte {
 	case variantBool:
 		return strconv.AppendBool(dst, r.Bool())
 	case variantString:
-		return stablejson.AppendString(dst, r.Bytes())
+		return textutil.AppendStableJSONString(dst, r.Bytes())
 	case variantBlob:
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), r.Bytes()), '"')
 	case variantArray:
@@ -113,7 +113,7 @@ func (v variant) appendJSON(dst []byte) []byte {
 	case variantObject:
 		dst = append(dst, '{')
 		for i, m := range v.members() {
-			dst = m.value.appendJSON(append(stablejson.AppendString(appendComma(dst, i), m.key), ':'))
+			dst = m.value.appendJSON(append(textutil.AppendStableJSONString(appendComma(dst, i), m.key), ':'))
 		}
 		return append(dst, '}')
 	default:

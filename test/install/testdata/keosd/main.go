@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"os"
 
-	"roundtable/node/k1"
+	"roundtable/chain/k1"
 )
 
 func main() {

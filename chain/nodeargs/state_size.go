@@ -1,0 +1,69 @@
+package nodeargs
+
+import (
+	"fmt"
+	"io/fs"
+	"strconv"
+
+	"roundtable/internal/proc"
+)
+
+// This file checks the size of nodeos' state database against the host's memory. nodeos enlarges the file
+// before trying to map it, and never shrinks it, so reverting an excessive setting leaves the file too large (fact 80
+// in docs/design/nodeos.md).
+
+// StateSizeOption sets the size, in MiB.
+const StateSizeOption = "chain-state-db-size-mb"
+
+// StateSize describes how a node stores its state.
+type StateSize struct {
+	MiB  uint64
+	Mode string // database-map-mode
+}
+
+// StateSizeOf returns the setup configured by a node's settings.
+func StateSizeOf(settings []Setting) StateSize {
+	s := StateSize{MiB: 1024, Mode: "mapped"}
+	text, _ := Lookup(settings, StateSizeOption)
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+		s.MiB = n
+	}
+	if mode, ok := Lookup(settings, "database-map-mode"); ok {
+		s.Mode = mode
+	}
+	return s
+}
+
+// Limit returns the largest size that the host allows in this mode, in MiB, or 0 if there is no known limit. root is
+// the file system's root.
+func (s StateSize) Limit(root fs.FS) uint64 {
+	switch host := proc.InstalledMemory(root); {
+	case s.Mode == "locked":
+		return host.RAM >> 20
+	case s.Mode == "heap", s.Mode == "mapped_private" && !host.Overcommits:
+		return (host.RAM + host.Swap) >> 20
+	}
+	return 0
+}
+
+// Check returns an error if the state cannot fit.
+func (s StateSize) Check(root fs.FS) error {
+	if limit := s.Limit(root); limit != 0 && s.MiB > limit {
+		return fmt.Errorf("%s = %d does not fit: with database-map-mode = %s, this host's memory allows at most %d",
+			StateSizeOption, s.MiB, s.Mode, limit)
+	}
+	return nil
+}
+
+// NextStateSize returns the size to recommend for a state that is filling up: 25% more, capped by limit unless that is 0.
+// It returns 0 if the limit leaves too little room to be worth a restart.
+func NextStateSize(size, limit uint64) uint64 {
+	next := size + size/4
+	if limit != 0 {
+		next = min(next, limit-limit/10) // the rest is for nodeos itself and the system
+	}
+	if next < size+size/16 {
+		return 0
+	}
+	return next
+}

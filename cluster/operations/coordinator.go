@@ -1,0 +1,194 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/internal/notify"
+)
+
+// Lease is the operations' interface to the lease controllers; *control.Manager implements it.
+type Lease interface {
+	// Loop runs a controller until ctx is canceled, with the same delays and heartbeats as the lease controllers.
+	Loop(ctx context.Context, c control.Controller, wakes ...func() <-chan struct{})
+	// Holds reports whether this process has the lease.
+	Holds(l fsm.Lease) bool
+	// Release closes the gate for the lease's epoch and releases the lease.
+	Release(ctx context.Context, l fsm.Lease, reason string) error
+	// SetNodeBusy records whether an operation has stopped the node or is starting it. A busy member cannot get the
+	// lease.
+	SetNodeBusy(busy bool)
+	// ResumeCount counts how often the node was resumed. Each resume cancels a scheduled pause at a block.
+	ResumeCount() uint64
+	// ClockSkew reports whether this member's clock is too far off to act on schedules or deadlines. If there are only two
+	// clocks, apart is their difference.
+	ClockSkew() (off bool, apart time.Duration)
+}
+
+// Config configures a Coordinator.
+type Config struct {
+	ID, Incarnation string // this member and its process
+	Cluster         control.Cluster
+	Lease           Lease
+	Node            control.Node // nil for a witness
+	Gate            control.Gate // nil for a witness and for a reader
+	Updater         NodeUpdater  // nil for a witness
+	Backups         BackupRunner // nil for a witness, and if there are no backups
+	// BeforeStop is called before the node is stopped, or halted for a chain snapshot. It is nil for a witness.
+	BeforeStop func(context.Context)
+	// StepLimit is the default time limit for a step of a backup operation. Zero means two hours.
+	StepLimit time.Duration
+	// CurrentStepLimit, if set, replaces StepLimit with a value that may change.
+	CurrentStepLimit func() time.Duration
+	Now              func() time.Time
+	Log              *slog.Logger
+	// Hold lets tests pause a process at an exact point in an operation, as in control.Config. step_runner.go and
+	// leader.go list the points.
+	Hold func(step string) bool
+}
+
+// Coordinator starts operations for operators, performs this member's steps, and plans all operations while this member
+// leads.
+type Coordinator struct {
+	id, incarnation string
+	cluster         control.Cluster
+	lease           Lease
+	node            control.Node
+	gate            control.Gate
+	updater         NodeUpdater
+	backups         BackupRunner
+	beforeStop      func(context.Context)
+	stepLimit       func() time.Duration
+	now             func() time.Time
+	log             *slog.Logger
+	hold            func(step string) bool
+
+	backupIDs atomic.Uint64       // number of backup ids created
+	stopMu    sync.Mutex          // held while an operation has the node stopped
+	turnLock  chan struct{}       // held while it is this member's turn to take a snapshot
+	waiting   waitReasons[uint64] // why operations are waiting
+	plans     waitReasons[string] // why due plans have not fired
+
+	snapshotWait notify.Value[string] // see SnapshotReason
+	restores     *snapshotRestores
+}
+
+// New returns a Coordinator; it starts nothing.
+func New(c Config) (*Coordinator, error) {
+	if err := c.validate(); err != nil {
+		return nil, err
+	}
+	return newCoordinator(c), nil
+}
+
+// validate requires the options whose zero value would turn a rule off.
+func (c Config) validate() error {
+	switch {
+	case c.Node != nil && c.Updater == nil:
+		return errors.New("operations: Config.Updater is required with a node")
+	case c.Node != nil && c.BeforeStop == nil:
+		return errors.New("operations: Config.BeforeStop is required with a node, or a stop could halt our finalizer")
+	}
+	return nil
+}
+
+func newCoordinator(c Config) *Coordinator {
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	if c.BeforeStop == nil {
+		c.BeforeStop = func(context.Context) {}
+	}
+	if c.Hold == nil {
+		c.Hold = func(string) bool { return false }
+	}
+	m := &Coordinator{
+		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
+		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
+	}
+	m.turnLock = make(chan struct{}, 1)
+	m.restores = newSnapshotRestores(m)
+	return m
+}
+
+// Run performs this member's part of operations until ctx is canceled, then waits for running work.
+func (m *Coordinator) Run(ctx context.Context) {
+	if m.node == nil {
+		return
+	}
+	var wg sync.WaitGroup
+	rolling := newRollingMember(m)
+	wg.Go(func() {
+		m.lease.Loop(ctx, rolling, m.node.Changed, rolling.changed)
+		rolling.end()
+	})
+	tasks := newTaskMember(m)
+	wg.Go(func() {
+		m.lease.Loop(ctx, tasks, m.node.Changed, tasks.changed)
+		tasks.end()
+	})
+	if m.backups != nil {
+		wg.Go(func() { m.lease.Loop(ctx, &retentionController{Coordinator: m}) })
+		wg.Go(func() { m.lease.Loop(ctx, &dirtyController{Coordinator: m}) })
+		wg.Go(func() { m.restores.run(ctx) })
+		wg.Go(func() { m.takeSnapshots(ctx) })
+	}
+	if m.updater != nil {
+		wg.Go(func() { m.lease.Loop(ctx, &updaterReporter{m}, m.updater.Changed) })
+	}
+	wg.Wait()
+}
+
+// Lead plans the cluster's operations until ctx is canceled; it runs only while this member leads. since is when the
+// leader's barrier completed.
+func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
+	var wg sync.WaitGroup
+	for _, c := range []control.Controller{
+		&operationLeader{Coordinator: m, since: since, refused: map[uint64]uint64{}, logged: map[uint64]string{}},
+		&planLeader{Coordinator: m, since: since},
+		&timeCorrector{Coordinator: m, since: since},
+		&sweepController{Coordinator: m},
+		&rolloutController{Coordinator: m},
+		&wrongVersionController{Coordinator: m},
+		&forkFollower{Coordinator: m, since: since},
+	} {
+		wg.Go(func() { m.lease.Loop(ctx, c) })
+	}
+	wg.Wait()
+}
+
+// maxClockDifference is how far two clocks may differ if there is no third one to compare with.
+const maxClockDifference = time.Minute
+
+func (m *Coordinator) clockOff() bool {
+	off, _ := m.lease.ClockSkew()
+	return off
+}
+
+// clockProblem returns why this member's clock cannot be used for timed work, or "".
+func (m *Coordinator) clockProblem() string {
+	switch off, apart := m.lease.ClockSkew(); {
+	case off:
+		return leaderClockOff
+	case apart > maxClockDifference:
+		return fmt.Sprintf("the two clocks that are left differ by %s, and it is unknown which is right", apart.Round(time.Second))
+	}
+	return ""
+}
+
+func (c Config) stepLimit() time.Duration {
+	if c.CurrentStepLimit != nil {
+		return c.CurrentStepLimit()
+	}
+	return c.StepLimit
+}

@@ -1,0 +1,118 @@
+package observe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/node"
+)
+
+const (
+	producers                = 21
+	round                    = producers * chain.WindowSlots
+	onchainWindow chain.Slot = 1000 * round // of bp0
+)
+
+type fakeAPI struct {
+	blocks   []node.BlockInfo
+	schedule node.Schedules
+	allowed  int // requests for blocks
+}
+
+// newAPI returns a chain up to a slot. It lacks the first slots of window, and all blocks of bp7.
+func newAPI(head chain.Slot, missed int) *fakeAPI {
+	f := &fakeAPI{allowed: 21}
+	for i := range producers {
+		f.schedule.Active.Producers = append(f.schedule.Active.Producers, node.Producer{Name: fmt.Sprint("bp", i)})
+	}
+	for s := onchainWindow - round; s <= head; s++ {
+		if owner := s.Owner(producers); owner != 7 && (s < onchainWindow || s >= onchainWindow+chain.Slot(missed)) {
+			f.blocks = append(f.blocks, node.BlockInfo{
+				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: node.Time{Time: onchainAt(s)},
+			})
+		}
+	}
+	return f
+}
+
+func onchainAt(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()).UTC() }
+
+func (f *fakeAPI) Info(context.Context) (node.Info, error) {
+	head := f.blocks[len(f.blocks)-1]
+	return node.Info{HeadNum: head.Num, HeadTime: head.Time}, nil
+}
+
+func (f *fakeAPI) Schedule(context.Context) (node.Schedules, error) { return f.schedule, nil }
+
+func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, error) {
+	if f.allowed--; f.allowed < 0 {
+		return node.BlockInfo{}, errors.New("too many requests")
+	}
+	return f.blocks[num-1], nil
+}
+
+func TestTheLastWindowIsFoundAtEverySlotOfARound(t *testing.T) {
+	for missed, verdict := range map[int]ChainVerdict{0: Producing, 1: MissingSlots, 11: MissingSlots, 12: NotProducing} {
+		for later := range chain.Slot(round) {
+			head := onchainWindow + chain.WindowSlots + graceSlots + later
+			r, err := AskChain(t.Context(), newAPI(head, missed), []string{"bp0", "standby"}, onchainAt(head))
+			want := ChainProducer{"bp0", verdict, onchainAt(onchainWindow), chain.WindowSlots - missed}
+			if err != nil || r.Producers[0] != want || r.Producers[1].Verdict != NotScheduled {
+				t.Fatalf("%d slots later: %v, %v; want %v", later, r, err, want)
+			}
+		}
+	}
+}
+
+func TestDoubtIsNoVerdict(t *testing.T) {
+	const head = onchainWindow + 200
+	for want, spoil := range map[string]func(*fakeAPI){
+		"it is behind":      func(f *fakeAPI) { f.blocks = f.blocks[:len(f.blocks)-70] },
+		"no head":           func(f *fakeAPI) { f.blocks = []node.BlockInfo{{}} },
+		"no schedule":       func(f *fakeAPI) { f.schedule = node.Schedules{} },
+		"too many requests": func(f *fakeAPI) { f.allowed = 12 },
+		"has changed":       func(f *fakeAPI) { p := f.schedule.Active.Producers; p[0], p[1] = p[1], p[0] },
+		"schedule has changed": func(f *fakeAPI) { // it puts bp0 into the empty window of bp7
+			p := f.schedule.Active.Producers
+			f.schedule.Active.Producers = slices.Concat(p[producers-7:], p[:producers-7])
+		},
+	} {
+		f := newAPI(head, 0)
+		spoil(f)
+		if r, err := AskChain(t.Context(), f, []string{"bp0"}, onchainAt(head)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, %v; want %q", r, err, want)
+		}
+	}
+}
+
+// limitedAPI answers one request for a block per second.
+type limitedAPI struct {
+	*fakeAPI
+	answered time.Time
+}
+
+func (l *limitedAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+	if time.Since(l.answered) < time.Second {
+		return node.BlockInfo{}, &node.APIError{Status: http.StatusTooManyRequests}
+	}
+	l.answered = time.Now()
+	return l.fakeAPI.BlockInfo(ctx, num)
+}
+
+func TestARateLimitOnlyDelaysTheVerdict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const head = onchainWindow + 200
+		r, err := AskChain(t.Context(), &limitedAPI{fakeAPI: newAPI(head, 0)}, []string{"bp0"}, onchainAt(head))
+		if err != nil || r.Producers[0].Verdict != Producing {
+			t.Errorf("got %v and error %v, want that bp0 is producing", r, err)
+		}
+	})
+}

@@ -1,0 +1,34 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file ranks the earlier backups that a new one can build on.
+
+// BackupBase describes an earlier backup in relation to the new one.
+type BackupBase struct {
+	SameKind bool
+	Own      bool // the same member made it
+	Created  int64
+}
+
+// SortBackupBases puts the best bases first. The member's own newest backup comes first, because its unchanged files need not be
+// read. The rest follow newest first, since newer backups have more blocks. Backups of other kinds come last.
+func SortBackupBases[T any](backups []T, describe func(T) BackupBase) {
+	slices.SortStableFunc(backups, func(a, b T) int {
+		switch x, y := describe(a), describe(b); {
+		case x.SameKind == y.SameKind:
+			return cmp.Compare(y.Created, x.Created)
+		case x.SameKind:
+			return -1
+		}
+		return 1
+	})
+	if i := slices.IndexFunc(backups, func(b T) bool { return describe(b).SameKind && describe(b).Own }); i > 0 {
+		own := backups[i]
+		copy(backups[1:], backups[:i])
+		backups[0] = own
+	}
+}

@@ -1,0 +1,21 @@
+package textutil
+
+import (
+	"fmt"
+	"strings"
+)
+
+// This file names the first entries of a list in a message, and says how many it leaves out.
+
+// ShortList returns up to limit names, such as "a, b and 3 more".
+func ShortList(names []string, limit int) string { return ShortListOf(names, limit, len(names)) }
+
+// ShortListOf is like Join, for names that are themselves only the first of total.
+func ShortListOf(names []string, limit, total int) string {
+	shown := names[:min(len(names), limit)]
+	text := strings.Join(shown, ", ")
+	if more := total - len(shown); more > 0 {
+		return fmt.Sprintf("%s and %d more", text, more)
+	}
+	return text
+}

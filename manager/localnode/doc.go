@@ -1,7 +1,0 @@
-// Package localnode runs this member's nodeos behind its signing gate and gives the controllers access to both.
-//
-// Other packages decide what the node runs: nodeupdate (version and configuration) and nodebackup (data). Both hold
-// Node.Changing while they stop, change and start the node.
-//
-// Tags such as [L4] name the rules in docs/design/lease.md, and "fact 44" is in docs/design/nodeos.md.
-package localnode

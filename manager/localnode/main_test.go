@@ -1,9 +1,0 @@
-package localnode_test
-
-import (
-	"testing"
-
-	"roundtable/test/noderig"
-)
-
-func TestMain(m *testing.M) { noderig.Main(m) }

@@ -1,0 +1,18 @@
+package support
+
+import (
+	"roundtable/api/wire"
+	"roundtable/node"
+)
+
+// This file recognizes the line that nodeos logs for each block. There are two a second, so whatever keeps or
+// shows a member's log must treat them separately.
+
+// IsBlockLine reports whether a line is nodeos' `Produced block` or `Received block`.
+func IsBlockLine(l wire.LogLine) bool {
+	if l.Source != wire.SourceNodeos {
+		return false
+	}
+	e, ok := node.ParseEvent(l.Message)
+	return ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived)
+}

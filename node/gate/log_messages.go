@@ -1,0 +1,17 @@
+package gate
+
+// This file names the nodeos log messages that production depends on. The gate and the node package's log parser
+// read them, and node.CheckProgram looks for them.
+
+// Message prefixes.
+const (
+	LogStarting     = "Starting block "
+	LogTimer        = "Produce block timer for "
+	LogReturned     = "Producing Block #"
+	LogAborting     = "Aborting block"
+	LogProduced     = "Produced block "
+	LogReceived     = "Received block "
+	LogNotProducing = "Not producing block because "
+	LogForkSwitch   = "switching forks from "
+	LogNotApplied   = "Block not applied to head " // only in Leap
+)

@@ -1,0 +1,38 @@
+package kit
+
+import (
+	"os"
+	"strconv"
+)
+
+// This file provides the seed of tests that draw random numbers. It is fixed unless ROUNDTABLE_TEST_SEED names
+// another, so that the same commit gives the same result.
+//
+// Programs that a test starts inherit the variable and ignore it: their configuration has no section "test".
+
+// SeedVariable is the environment variable that overrides Default.
+const SeedVariable = "ROUNDTABLE_TEST_SEED"
+
+// DefaultSeed is the seed when Variable is unset or empty.
+const DefaultSeed = 1
+
+// SeedTB is the part of testing.TB that this package needs.
+type SeedTB interface {
+	Helper()
+	Logf(format string, args ...any)
+	Fatalf(format string, args ...any)
+}
+
+// Seed returns the seed, and logs how to repeat the test with it.
+func Seed(t SeedTB) uint64 {
+	t.Helper()
+	seed := uint64(DefaultSeed)
+	if text := os.Getenv(SeedVariable); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("%s must be an unsigned number: %v", SeedVariable, err)
+		}
+	}
+	t.Logf("seed: %s=%d", SeedVariable, seed)
+	return seed
+}
