@@ -90,15 +90,14 @@ func abbreviate(names []string) string {
 
 // Options configure access to a repository. The zero value reads and writes an existing, unencrypted one.
 type Options struct {
-	Identities []age.Identity   // decrypt an encrypted repository; set both these and Recipients, or neither
-	Recipients []age.Recipient  // new objects are encrypted for these
-	Create     bool             // Open creates the repository if the store is empty
-	Log        *slog.Logger     // nil: no logging
-	Now        func() time.Time // nil: time.Now
-	Parallel   int              // concurrent segments and pack transfers; 0: up to 4 segments, 8 packs
-	PackBytes  int              // target size of a pack; 0: 16 MiB, which is the maximum
-	Cache      string           // optional local folder that speeds up resuming a killed run; safe to delete
-	Reserve    int64            // bytes that a restore leaves free on its disk
+	Identities []age.Identity  // decrypt an encrypted repository; set both these and Recipients, or neither
+	Recipients []age.Recipient // new objects are encrypted for these
+	Create     bool            // Open creates the repository if the store is empty
+	Log        *slog.Logger    // nil: no logging
+	Parallel   int             // concurrent segments and pack transfers; 0: up to 4 segments, 8 packs
+	PackBytes  int             // target size of a pack; 0: 16 MiB, which is the maximum
+	Cache      string          // optional local folder that speeds up resuming a killed run; safe to delete
+	Reserve    int64           // bytes that a restore leaves free on its disk
 
 	// Manifests maps backup IDs to independently known manifest checksums (Info.Manifest). Any use of a backup whose
 	// manifest does not match fails with ErrExchanged.
