@@ -3,6 +3,7 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/fsm"
 )
@@ -12,10 +13,14 @@ func TestOpenRequiresTheOptionsOfItsRules(t *testing.T) {
 		"Admit":       func(c *Config) { c.Admit = nil },
 		"Incarnation": func(c *Config) { c.Incarnation = "" },
 		"Founded":     func(c *Config) { c.Founded = nil },
+		"Founding":    func(c *Config) { c.Founding = nil },
+		"Now":         func(c *Config) { c.Now = nil },
+		"Log":         func(c *Config) { c.Log = nil },
 		"OnFatal":     func(c *Config) { c.OnFatal = nil },
 	} {
 		c := Config{
 			Incarnation: "1", Found: true, Founded: func() error { return nil }, OnFatal: func(error) {},
+			Founding: func() error { return nil }, Now: time.Now, Log: quiet,
 			Admit: func(c fsm.Command) (fsm.Command, error) { return c, nil },
 		}
 		if err := c.validate(); err != nil {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,12 +100,13 @@ func (g *group) config(id string) Config {
 	return Config{
 		ID: id, Dir: g.t.TempDir(), Name: "test", Incarnation: fmt.Sprintf("%032x", time.Now().UnixNano()),
 		RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", TLS: g.ca.credentials(g.t, id), GossipKeys: keyring(g.key), Log: testLog(g.t, id),
+		Now: time.Now,
 	}
 }
 
 func testLog(_ testing.TB, id string) *slog.Logger {
 	if os.Getenv("CLUSTER_LOG") == "" {
-		return nil
+		return quiet
 	}
 	level := slog.LevelInfo
 	if os.Getenv("CLUSTER_LOG") == "debug" {
@@ -127,6 +129,13 @@ func openWithStandIns(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.OnFatal == nil {
 		cfg.OnFatal = func(err error) { panic(err) }
 	}
+	if cfg.Founding == nil {
+		cfg.Founding = func() error { return nil }
+	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	cfg.Log = cmp.Or(cfg.Log, quiet)
 	return Open(ctx, cfg)
 }
 

@@ -24,7 +24,7 @@ var recoverAt = time.Unix(1_700_000_000, 0)
 func raftFolder(t *testing.T, snapshot bool, more ...fsm.Command) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "raft")
-	stores, err := fileStores(dir, raftLogger(Config{}.quiet().Log), false)
+	stores, err := fileStores(dir, raftLogger(quiet), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,12 +68,6 @@ func raftFolder(t *testing.T, snapshot bool, more ...fsm.Command) string {
 }
 
 func incarnation(n int) string { return fmt.Sprintf("%032d", n) }
-
-func (c Config) quiet() Config {
-	c.ID, c.Dir = "m3", "x"
-	c, _ = c.withDefaults()
-	return c
-}
 
 var withoutTwo = fsm.Recovery{By: "m3", Lost: []string{"m1", "m2"}, At: recoverAt.UnixMilli() + 99, Beyond: 900}
 
@@ -221,7 +215,7 @@ func TestRecoverRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An entry of a later program stops the recovery: nothing may be skipped.
-	stores, err := fileStores(dir, raftLogger(Config{}.quiet().Log), false)
+	stores, err := fileStores(dir, raftLogger(quiet), false)
 	if err == nil {
 		err = errors.Join(stores.Log.StoreLog(&raft.Log{Index: 9, Term: 1, Type: raft.LogCommand, Data: []byte(`{"v":99,"kind":"x","at":1,"body":{}}`)}), stores.Close())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,6 +33,9 @@ func homeOfSurvivor(t *testing.T, reader bool) string {
 		ID: "m1", Dir: filepath.Join(home, "raft"), RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", Found: true,
 		Incarnation: strings.Repeat("1", 32),
 		Admit:       func(c fsm.Command) (fsm.Command, error) { return c, nil },
+		Now:         time.Now,
+		Log:         slog.New(slog.DiscardHandler),
+		Founding:    func() error { return nil },
 		Founded:     func() error { return nil },
 		OnFatal:     func(err error) { t.Errorf("fatal: %v", err) },
 	})

@@ -148,8 +148,12 @@ func newWitness(t *testing.T) *witness {
 	var err error
 	w.probe, err = cluster.Open(t.Context(), cluster.Config{
 		ID: "probe", Name: "t", Incarnation: probing, Dir: t.TempDir(), RaftBind: "127.0.0.1:0", GossipBind: "127.0.0.1:0", Join: []string{c.Manager.Gossip},
-		Admit:   func(c fsm.Command) (fsm.Command, error) { return c, nil },
-		OnFatal: func(err error) { t.Errorf("the probe: %v", err) },
+		Admit:    func(c fsm.Command) (fsm.Command, error) { return c, nil },
+		Now:      time.Now,
+		Log:      slog.New(slog.DiscardHandler),
+		Founding: func() error { return nil },
+		Founded:  func() error { return nil },
+		OnFatal:  func(err error) { t.Errorf("the probe: %v", err) },
 	})
 	if err != nil {
 		t.Fatal(err)
