@@ -31,7 +31,7 @@ const (
 	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
 )
 
-// Config holds an Announcer's dependencies. None of its functions may block.
+// Config holds an Announcer's dependencies. All but Snapshot are required. None of its functions may block.
 type Config struct {
 	Self     string
 	Settings func() *config.Config // the current configuration
@@ -39,7 +39,7 @@ type Config struct {
 	Peers    func() map[string]health.Peer
 	Leader   func() string           // "": none is known
 	Snapshot func() *status.Snapshot // used to report whether the cluster is producing; may be nil
-	Removed  func() bool             // whether an operator has removed this member; may be nil
+	Removed  func() bool             // whether an operator has removed this member
 	File     string                  // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
@@ -64,9 +64,6 @@ const (
 
 // New creates an Announcer. It does nothing until Run is called.
 func New(c Config) *Announcer {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
 	a := &Announcer{cfg: c, poster: newPoster()}
 	for _, outcome := range []string{countSent, countFailed, countDropped} {
 		a.counts.Add(outcome, 0)
@@ -119,7 +116,7 @@ type loop struct {
 func (l *loop) tick(ctx context.Context) {
 	now := l.cfg.Now()
 	c := l.cfg.Settings()
-	removed := l.cfg.Removed != nil && l.cfg.Removed() // the others ignore it, so nobody would resolve its alerts
+	removed := l.cfg.Removed() // the others ignore it, so nobody would resolve its alerts
 	if !c.Notify.Active() || removed {
 		clear(l.receivers)
 		l.config = nil

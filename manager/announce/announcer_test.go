@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"os"
@@ -80,6 +81,7 @@ func (w *world) start(id string) {
 	m := w.members[id]
 	a := New(Config{
 		Self: id, Settings: m.settings.Load, File: filepath.Join(w.dir, id), Now: time.Now,
+		Removed: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
 		State: func() *fsm.State {
 			w.mu.Lock()
 			defer w.mu.Unlock()

@@ -2,6 +2,7 @@ package announce
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
 	t.Helper()
 	a := New(Config{
 		Self: s.Self, State: func() *fsm.State { return s.State }, Snapshot: func() *status.Snapshot { return s },
-		File: t.TempDir() + "/sent",
+		File: t.TempDir() + "/sent", Removed: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
 	})
 	l := &loop{Announcer: a, config: config.Default(), results: make(chan result, 1)}
 	l.alerts = func() []wire.Alert { return nil }

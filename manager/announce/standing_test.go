@@ -75,6 +75,7 @@ func TestARemovedMemberSendsNothing(t *testing.T) {
 				Self: "a", Settings: settings, File: filepath.Join(t.TempDir(), "sent"), Now: time.Now,
 				State: func() *fsm.State { return view().State }, Peers: func() map[string]health.Peer { return view().Peers },
 				Leader: func() string { return "a" }, Removed: func() bool { return removed },
+				Log: slog.New(slog.DiscardHandler),
 			})
 			a.poster.client.Transport = transport(func(r *http.Request) (*http.Response, error) {
 				messages.Add(1)

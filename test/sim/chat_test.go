@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,6 +59,7 @@ func (w *world) openChat(dir string) (*chat, error) {
 	}
 	announcer := announce.New(announce.Config{
 		Self: m.id, File: filepath.Join(dir, "notified.json"), Now: m.clock.Now,
+		Removed: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
 		Peers:    func() map[string]health.Peer { return latest.Peers },
 		Settings: func() *config.Config { return conf },
 		State:    func() *fsm.State { return latest.State },
