@@ -97,7 +97,7 @@ type Config struct {
 	// Members returns the host:port of the public APIs that may answer any request. It may be nil.
 	Members func() []string
 
-	// Fallback reports whether the node may be queried while not ready, if no member responds. Nil means never.
+	// Fallback reports whether the node may be queried while not ready, if no member responds.
 	Fallback func() bool
 
 	// Producing reports whether the node is producing blocks or is about to. Other members serve public requests
@@ -142,9 +142,6 @@ type Server struct {
 func New(cfg Config) *Server {
 	if cfg.Substitutes == nil {
 		cfg.Substitutes = cfg.substitutes
-	}
-	if cfg.Fallback == nil {
-		cfg.Fallback = func() bool { return false }
 	}
 	s := &Server{
 		cfg:         cfg,

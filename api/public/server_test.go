@@ -100,7 +100,7 @@ func (w *world) serve(l net.Listener, node string, changes ...func(*Config)) {
 	conf := Config{
 		Self: "m1", Node: node, Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.condition.Watch,
 		Members: w.members.Load, Settings: w.settings.Load, Log: slog.New(slog.DiscardHandler),
-		Producing: w.producing.Load,
+		Producing: w.producing.Load, Fallback: func() bool { return false },
 	}
 	for _, change := range changes {
 		change(&conf)

@@ -244,7 +244,8 @@ func servePublicAPI(target, listen string) error {
 	}
 	server := public.New(public.Config{
 		Self: "m1", Node: target, Requests: 64, Running: func() bool { return true },
-		Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		Fallback: func() bool { return false },
+		Log:      slog.New(slog.NewTextHandler(os.Stderr, nil)),
 		Watch: func() (public.Condition, <-chan struct{}) {
 			v, changed := monitor.View()
 			c := public.Condition{Final: v.LIB}
