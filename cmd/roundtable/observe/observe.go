@@ -20,7 +20,7 @@ type Config struct {
 	Node      string // the node's address, for messages
 	Client    *node.Client
 	Producers []string         // accounts whose windows are counted; may be nil
-	Now       func() time.Time // defaults to time.Now
+	Now       func() time.Time // required
 }
 
 // Watcher observes one node.
@@ -40,9 +40,6 @@ type Watcher struct {
 
 // New creates a Watcher; it sends no requests before Run.
 func New(cfg Config) *Watcher {
-	if cfg.Now == nil {
-		cfg.Now = time.Now
-	}
 	tracker, err := status.NewTracker(alertTypes...)
 	if err != nil {
 		panic(err) // alertTypes is constant

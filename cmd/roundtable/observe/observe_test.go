@@ -114,7 +114,7 @@ func watch(t *testing.T, f *fake, producers ...string) *Watcher {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	w := New(Config{Node: address, Client: client, Producers: producers})
+	w := New(Config{Node: address, Client: client, Producers: producers, Now: time.Now})
 	done := make(chan struct{})
 	go func() { defer close(done); w.Run(t.Context()) }()
 	t.Cleanup(func() { <-done })
