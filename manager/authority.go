@@ -64,7 +64,7 @@ func (m *manager) recordAlarms(ctx context.Context) error {
 			return nil
 		case c := <-m.alarms:
 			bounded, cancel := context.WithTimeout(ctx, alarmTimeout)
-			key := "alarm-" + c.Name + "-" + c.Subject + "-" + m.opts.Now().UTC().Format(time.RFC3339)
+			key := "alarm-" + c.Name + "-" + c.Subject + "-" + m.clock.Now().UTC().Format(time.RFC3339)
 			if _, err := m.cluster.Propose(bounded, c, key); err != nil {
 				m.log.Warn("cannot add an alarm to the history",
 					"alarm", c.Name, "subject", c.Subject, "text", c.Text, "err", err)

@@ -233,7 +233,8 @@ func TestAnErrorOfOpenFailsTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := feature{Name: "test", Open: func(context.Context) (func(context.Context) error, error) { return nil, refused }}
-	if err := Run(t.Context(), t.Context(), c, Options{features: []feature{f}}); !errors.Is(err, refused) {
+	o := Options{Log: quiet, features: []feature{f}}
+	if err := Run(t.Context(), t.Context(), c, o); !errors.Is(err, refused) {
 		t.Errorf("got %v", err)
 	}
 }

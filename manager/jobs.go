@@ -28,7 +28,7 @@ func (m *manager) jobsFeature() feature {
 
 func (m *manager) newJobs() *jobs.Jobs {
 	conf := jobs.Config{
-		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.ClockSkew, Now: m.opts.Now,
+		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.ClockSkew, Now: m.clock.Now,
 		Log: m.log.With(logkey.Part, "jobs"), Hold: m.holdHook(), FollowedBy: m.cluster.FollowedBy,
 	}
 	if m.local != nil {

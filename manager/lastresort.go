@@ -20,7 +20,9 @@ func (m *manager) lastResort() feature {
 }
 
 func (m *manager) newLastResort() *lastresort.Switch {
-	conf := lastresort.Config{LastResort: m.cfg.LastResort, Now: m.opts.Now, Log: m.log.With(logkey.Part, "last-resort")}
+	conf := lastresort.Config{
+		LastResort: m.cfg.LastResort, Now: m.clock.Now, Log: m.log.With(logkey.Part, "last-resort"),
+	}
 	if m.local != nil {
 		conf.BlockKeys = m.local.BlockKeys
 	}

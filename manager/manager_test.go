@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -57,6 +58,8 @@ func witnessConfig(t *testing.T) *config.Config {
 	return c
 }
 
+var quiet = slog.New(slog.DiscardHandler)
+
 // startManager returns once the manager is ready. It runs until stop is called or the test ends.
 func startManager(t *testing.T, c *config.Config, features ...feature) (stop func()) {
 	t.Helper()
@@ -68,6 +71,7 @@ func startWith(t *testing.T, c *config.Config, o Options) (m *manager, stop func
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, ended := make(chan *manager, 1), make(chan error, 1)
+	o.Log = cmp.Or(o.Log, quiet)
 	o.Ready = func(l Live) { ready <- l.m }
 	go func() { ended <- Run(ctx, context.Background(), c, o) }()
 	select {
@@ -88,7 +92,7 @@ func startWith(t *testing.T, c *config.Config, o Options) (m *manager, stop func
 // TestWitness runs a complete manager without a node, twice on the same home, and checks that a second one next to it is refused.
 func TestWitness(t *testing.T) {
 	c := witnessConfig(t)
-	if err := Run(t.Context(), t.Context(), c, Options{}); err == nil ||
+	if err := Run(t.Context(), t.Context(), c, Options{Log: quiet}); err == nil ||
 		!strings.Contains(err.Error(), "no permission to found") || !strings.Contains(err.Error(), "manager.join") {
 		t.Fatalf("without a permission: %v", err)
 	}
@@ -97,7 +101,8 @@ func TestWitness(t *testing.T) {
 	}
 	for range 2 {
 		stop := startManager(t, c)
-		if err := Run(t.Context(), t.Context(), c, Options{}); err == nil || !strings.Contains(err.Error(), "in use by another manager") {
+		if err := Run(t.Context(), t.Context(), c, Options{Log: quiet}); err == nil ||
+			!strings.Contains(err.Error(), "in use by another manager") {
 			t.Errorf("a second manager on one home: %v", err)
 		}
 		stop()
@@ -111,7 +116,8 @@ func TestWitness(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := Run(t.Context(), t.Context(), c, Options{}); err == nil || !strings.Contains(err.Error(), "no permission to found") {
+	if err := Run(t.Context(), t.Context(), c, Options{Log: quiet}); err == nil ||
+		!strings.Contains(err.Error(), "no permission to found") {
 		t.Errorf("with its log lost: %v", err)
 	}
 }
@@ -132,7 +138,7 @@ func TestRefusals(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.change(conf)
-			err := Run(t.Context(), t.Context(), conf, Options{})
+			err := Run(t.Context(), t.Context(), conf, Options{Log: quiet})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%v does not contain %q", err, c.want)
 			}
@@ -147,5 +153,12 @@ func TestRefusedRecordEndsAWitness(t *testing.T) {
 		if len(m.fatal) != 1 {
 			t.Errorf("%v: the process does not exit", err)
 		}
+	}
+}
+
+func TestRunRequiresALog(t *testing.T) {
+	err := Run(t.Context(), t.Context(), witnessConfig(t), Options{})
+	if err == nil || !strings.Contains(err.Error(), "Options.Log is required") {
+		t.Errorf("got %v, want an error that names Options.Log", err)
 	}
 }

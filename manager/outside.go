@@ -14,7 +14,7 @@ func (m *manager) outsideView() feature {
 	if len(urls) == 0 && m.cfg.LastResort.MissedRounds > 0 {
 		urls = m.cfg.LastResort.APIs
 	}
-	w := watchdog.NewOutsideWatcher(urls, m.opts.Now)
+	w := watchdog.NewOutsideWatcher(urls, m.clock.Now)
 	return feature{
 		Name:      "outside view",
 		Run:       func(ctx context.Context) { w.Run(ctx, m.cluster) },

@@ -108,7 +108,7 @@ func (m *manager) checkConfig(ctx context.Context) error {
 		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint",
 			"on a host with other users: chmod go-w "+hint.Quote(c.Manager.Home))
 	}
-	p := newPreflight(ctx, c, AtStart, m.opts.Now())
+	p := newPreflight(ctx, c, AtStart, m.clock.Now())
 	for _, check := range checks {
 		switch check.atStart {
 		case stopsStart:

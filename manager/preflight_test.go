@@ -62,7 +62,7 @@ func runUntilFounded(t *testing.T, conf *config.Config, inspect func(*manager)) 
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	founded := false
-	err := Run(ctx, t.Context(), conf, Options{Ready: func(l Live) {
+	err := Run(ctx, t.Context(), conf, Options{Log: quiet, Ready: func(l Live) {
 		defer stop()
 		for !founded && clock.Sleep(ctx, 20*time.Millisecond) == nil {
 			state, _ := l.m.cluster.View()

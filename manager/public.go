@@ -88,7 +88,7 @@ func (m *manager) newPublic() *public.Server {
 	if c.MaySign() {
 		conf.Producing = func() bool {
 			state, _ := m.cluster.View()
-			return producesSoon(state, c.Manager.ID, chain.SlotAt(m.opts.Now().UnixMilli()))
+			return producesSoon(state, c.Manager.ID, chain.SlotAt(m.clock.Now().UnixMilli()))
 		}
 	}
 	return public.New(conf)

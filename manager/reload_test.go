@@ -298,7 +298,9 @@ func TestRunningManagerReloads(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, ended, level := make(chan Live, 1), make(chan error, 1), new(slog.LevelVar)
-	go func() { ended <- Run(ctx, t.Context(), c, Options{Level: level, Ready: func(l Live) { ready <- l }}) }()
+	go func() {
+		ended <- Run(ctx, t.Context(), c, Options{Log: quiet, Level: level, Ready: func(l Live) { ready <- l }})
+	}()
 	defer func() {
 		cancel()
 		if err := <-ended; err != nil {

@@ -118,7 +118,7 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	}
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
 	w.saved, _, _ = durable.Load[syncMark](w.markFile) // an unreadable mark proves nothing
-	if w.saved.At.Before(m.opts.Now()) {
+	if w.saved.At.Before(m.clock.Now()) {
 		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
@@ -193,7 +193,7 @@ func (w *serviceWatcher) followChain() {
 
 func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	in := serving.Input{
-		Now: w.opts.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(cmp.Or(w.chain, view.ChainID)),
+		Now: w.clock.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(cmp.Or(w.chain, view.ChainID)),
 		Node: serving.Node{Started: st.StartedAt, PeersKnown: view.PeersKnown, PeerHead: view.PeerHead},
 	}
 	var answers uint64

@@ -37,7 +37,7 @@ func (m *manager) returnToService(covered bool) {
 	if !m.service.drained.Load() {
 		return
 	}
-	if s, _ := m.cluster.View(); !covered || !s.IsStoppedOrPaused(m.cfg.Manager.ID, m.opts.Now().UnixMilli()) {
+	if s, _ := m.cluster.View(); !covered || !s.IsStoppedOrPaused(m.cfg.Manager.ID, m.clock.Now().UnixMilli()) {
 		m.service.drained.Store(false)
 	}
 }
