@@ -1,5 +1,5 @@
-// Package controltest provides a fake cluster for controller tests: the real state machine behind one log that all
-// members have applied.
+// Package controltest provides a fake cluster for tests: the real state machine behind one log that all members have
+// applied, and a fake node.
 package controltest
 
 import (
@@ -57,6 +57,8 @@ type Group struct {
 	Newest     health.Report                          // the newest report
 	// CatchUp is called by Barrier to bring a member that has just started up to date. It may be nil.
 	CatchUp func()
+
+	barrierErr error
 }
 
 // ErrLost is the error for a lost response to a proposal.
@@ -87,12 +89,19 @@ func (g *Group) Propose(_ context.Context, c fsm.Command, key string) (uint64, e
 			return 0, err
 		}
 	}
+	return g.Apply(fsm.Entry{At: Now.UnixMilli(), Key: key, Command: c})
+}
+
+// Apply commits an entry at the next index, without calling Before or Admit. It is for tests that choose the entry's
+// time, proposer or actor.
+func (g *Group) Apply(e fsm.Entry) (uint64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.BeforeLast = g.Newest
-	next, result := g.State.Apply(fsm.Entry{Index: g.State.Index + 1, At: Now.UnixMilli(), Key: key, Command: c})
+	e.Index = g.State.Index + 1
+	next, result := g.State.Apply(e)
 	if result.Err == nil {
-		g.Log = append(g.Log, c)
+		g.Log = append(g.Log, e.Command)
 	}
 	g.State = next
 	close(g.changed)
@@ -124,6 +133,23 @@ func (g *Group) Set(f func(*fsm.State)) {
 	g.State = &next
 }
 
+// Replace sets another state.
+func (g *Group) Replace(s *fsm.State) {
+	g.Locked(func() { g.State = s })
+}
+
+// Locked runs f, which may use the group's fields while other goroutines use the group. f must not call its methods.
+func (g *Group) Locked(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
+}
+
+// FailBarriers makes Barrier return err from now on, as without a leader. nil ends that.
+func (g *Group) FailBarriers(err error) {
+	g.Locked(func() { g.barrierErr = err })
+}
+
 // Peers implements control.Cluster.
 func (g *Group) Peers() map[string]health.Peer {
 	g.mu.Lock()
@@ -136,7 +162,9 @@ func (g *Group) Barrier(context.Context) error {
 	if g.CatchUp != nil {
 		g.CatchUp()
 	}
-	return nil
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.barrierErr
 }
 
 // Publish implements control.Cluster.
