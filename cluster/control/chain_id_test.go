@@ -53,7 +53,7 @@ func TestChainIsCorrected(t *testing.T) {
 				c.change(s, peers)
 			}
 			m := newMachine(t, newGroup(s, peers), "a", incA)
-			m.node.view.ChainID = own
+			m.node.Info.ChainID = own
 			m.reconcile(t, &chainController{m.Manager})
 			if c.moves {
 				want = own
@@ -99,10 +99,10 @@ func TestOperatorChangesTheChain(t *testing.T) {
 	refused("no member's node is on that chain")
 
 	putOnChain(peers, secondChain, "b")
-	m.node.view.ChainID = secondChain[:len(secondChain)-1] + "0"
+	m.node.Info.ChainID = secondChain[:len(secondChain)-1] + "0"
 	refused("ends differently")
 
-	m.node.view.ChainID = secondChain
+	m.node.Info.ChainID = secondChain
 	if _, err := m.Change(t.Context(), fsm.PatchCluster{ChainID: &secondChain}, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestAMemberJudgesItsChainByTheDigitsThatOthersSee(t *testing.T) {
 	for bound, want := range map[string]bool{firstChain: false, mistyped: false, secondChain: true} {
 		c := newScene(t)
 		c.s.Cluster.ChainID = bound
-		c.node.view.ChainID = firstChain
+		c.node.Info.ChainID = firstChain
 		if got := c.onOtherChain(c.s); got != want {
 			t.Errorf("bound to %s: got on another chain = %t, want %t", bound, got, want)
 		}
@@ -134,9 +134,9 @@ func TestScheduleOfAnotherChainIsNotRecorded(t *testing.T) {
 	for id, want := range map[string]string{firstChain: "x,y", secondChain: "bp"} {
 		c := newScene(t)
 		leaseReleased(c)
-		c.node.view.ChainID = id
-		c.node.view.Schedule = []string{"x", "y"}
-		c.node.view.ScheduleVer = 7
+		c.node.Info.ChainID = id
+		c.node.Info.Schedule = []string{"x", "y"}
+		c.node.Info.ScheduleVer = 7
 		c.reconcile(t, &roundController{Manager: c.Manager})
 		if got := strings.Join(c.group.State.Round.Schedule, ","); got != want {
 			t.Errorf("a leader on chain %.4s: got the schedule %s, want %s", id, got, want)

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control/controltest"
-	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -111,47 +109,44 @@ func blockOf(slot chain.Slot) chain.Block {
 	return chain.Block{Slot: slot, Num: uint32(slot), ID: fmt.Sprintf("%08x%056x", slot, sha256.Sum224([]byte{byte(slot)}))}
 }
 
-// nodeos simulates a node: a production flag and its blocks.
-type nodeos struct {
-	mu     sync.Mutex
-	view   NodeView
-	blocks map[uint32]chain.Block
-	calls  []string
+type nodeos = controltest.Node[NodeView, Votes]
 
-	arrivals health.Arrivals
-}
-
+// newNodeos returns a healthy node that is paused.
 func newNodeos() *nodeos {
-	return &nodeos{view: NodeView{State: "running", Run: 1, Healthy: true, Paused: true, PausedKnown: true}, blocks: map[uint32]chain.Block{}}
+	return &nodeos{
+		Info:      NodeView{State: "running", Run: 1, Healthy: true, Paused: true, PausedKnown: true},
+		Blocks:    map[uint32]chain.Block{},
+		SetPaused: func(v *NodeView, paused bool) { v.Paused, v.PausedKnown = paused, true },
+		VotesOf:   func(v NodeView) Votes { return v.Votes },
+	}
 }
 
-func (n *nodeos) View() NodeView {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.view
+// newTestManager calls NewManager, after it has filled in the required options that the test left out.
+func newTestManager(t *testing.T, c Config) *Manager {
+	t.Helper()
+	if c.Jumped == nil {
+		c.Jumped = func() bool { return false }
+	}
+	if c.OnFatal == nil {
+		c.OnFatal = func(err error) { t.Errorf("fatal: %v", err) }
+	}
+	if c.MinSlots == 0 {
+		c.MinSlots = 1
+	}
+	if c.Node == nil && c.Record.HasNode() {
+		node := newNodeos()
+		node.Info.Finalizers, node.Info.Version = []string{}, "v1"
+		c.Node = node
+	}
+	if c.Gate == nil && c.Record.MaySign() {
+		c.Gate = newSigner()
+	}
+	m, err := NewManager(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
 }
-
-func (n *nodeos) Changed() <-chan struct{} { return nil }
-
-func (n *nodeos) tell(paused bool, call string) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.view.Paused, n.view.PausedKnown = paused, true
-	n.calls = append(n.calls, call)
-	return nil
-}
-
-func (n *nodeos) Pause(context.Context) error  { return n.tell(true, "pause") }
-func (n *nodeos) Resume(context.Context) error { return n.tell(false, "resume") }
-
-func (n *nodeos) Block(_ context.Context, num uint32) (chain.Block, bool, error) {
-	b, ok := n.blocks[num]
-	return b, ok, nil
-}
-
-func (n *nodeos) Signed(chain.Slot, chain.Slot) (int, bool) { return 0, false }
-func (n *nodeos) ReadVotes(context.Context) (Votes, error)  { return n.View().Votes, nil }
-func (n *nodeos) Arrivals() *health.Arrivals                { return &n.arrivals }
 
 // machine is one member of a group. The test sets its clock and runs its controllers.
 type machine struct {
@@ -167,7 +162,7 @@ type machine struct {
 func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 	t.Helper()
 	m := &machine{group: g, gate: newSigner(), node: newNodeos(), slot: 103}
-	m.Manager = newManager(Config{
+	m.Manager = newTestManager(t, Config{
 		Record: fsm.Member{ID: id, Incarnation: incarnation, EntryVersion: fsm.EntryVersion}, Cluster: g, Node: m.node, Gate: m.gate,
 		Now: func() time.Time { return time.UnixMilli(m.slot.UnixMilli()).Add(m.offset) },
 	})

@@ -27,7 +27,7 @@ func (s *hangingController) Reconcile(context.Context, *fsm.State) (time.Duratio
 
 func TestHungControllerIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
+		m := newTestManager(t, Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		ctx, cancel := context.WithCancel(t.Context())
 		s, ended := &hangingController{free: make(chan struct{})}, make(chan struct{})
 		go func() {
@@ -58,7 +58,7 @@ func TestHungControllerIsDetected(t *testing.T) {
 
 func TestOneOfTwoControllersWithOneNameHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
+		m := newTestManager(t, Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		ctx, cancel := context.WithCancel(t.Context())
 		nodeHangs, well := &hangingController{free: make(chan struct{})}, &hangingController{free: make(chan struct{})}
 		close(well.free)
@@ -87,7 +87,7 @@ func (hourlyController) Reconcile(context.Context, *fsm.State) (time.Duration, e
 // Without a leader, no change of the state ends such a wait.
 func TestALongWaitIsNoHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
+		m := newTestManager(t, Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		go m.Loop(t.Context(), hourlyController{})
 		time.Sleep(time.Minute)
 		if name, silent := m.StalestController(); silent > resync {

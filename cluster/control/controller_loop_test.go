@@ -23,7 +23,7 @@ func (c *refusedController) Reconcile(ctx context.Context, _ *fsm.State) (time.D
 func TestARefusedControllerDoesNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(fsm.New(), nil)
-		m := newManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: g})
+		m := newTestManager(t, Config{Record: fsm.Member{ID: "m1"}, Cluster: g})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		m.Loop(ctx, &refusedController{g})

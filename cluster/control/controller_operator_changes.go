@@ -42,7 +42,7 @@ func (m *Manager) checkPatch(c fsm.PatchCluster) error {
 	}
 	if c.Slots != nil && *c.Slots > fsm.MaxSlots {
 		return Refuse(fsm.ErrConfig, fmt.Sprintf("a lease of %d slots is too long", *c.Slots),
-			fmt.Sprintf("use a value between %d and %d", max(m.minSlots, 1), fsm.MaxSlots))
+			fmt.Sprintf("use a value between %d and %d", m.minSlots, fsm.MaxSlots))
 	}
 	if c.Slots != nil && *c.Slots < m.minSlots {
 		return &fsm.Refusal{

@@ -63,7 +63,7 @@ func TestAnOperatorsPriorityOutlivesARestart(t *testing.T) {
 	g := newGroup(s, peers)
 	var kept *Settings
 	start := func(incarnation string, configured Settings) *memberController {
-		m := newManager(Config{
+		m := newTestManager(t, Config{
 			Record:  fsm.Member{ID: "a", Incarnation: incarnation, Priority: configured.Priority, NoFailover: configured.NoFailover, EntryVersion: fsm.EntryVersion},
 			Cluster: g, Last: kept, Keep: func(s Settings) error { kept = &s; return nil }, Now: func() time.Time { return testNow },
 		})
@@ -113,7 +113,7 @@ func TestARecordIsProposedOnWhatIsCommitted(t *testing.T) {
 	s.Members["a"] = a
 	g := newGroup(fsm.New(), peers)
 	g.CatchUp = func() { g.Set(func(now *fsm.State) { *now = *s }) }
-	m := newManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, Cluster: g, Last: &Settings{}, Now: func() time.Time { return testNow }})
+	m := newTestManager(t, Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, Cluster: g, Last: &Settings{}, Now: func() time.Time { return testNow }})
 	if _, err := (&memberController{Manager: m}).Reconcile(t.Context(), fsm.New()); err != nil {
 		t.Fatal(err)
 	}
@@ -140,9 +140,9 @@ func TestPermanentlyRefusedMemberExits(t *testing.T) {
 		s.Members["b"] = b
 		var ended error
 		node := newNodeos()
-		node.view.Finalizers = c.record.Finalizers
+		node.Info.Finalizers = c.record.Finalizers
 		c.record.ID, c.record.Incarnation = "a", incB[:31]+"1"
-		m := newManager(Config{Record: c.record, Cluster: newGroup(s, peers), Node: node, Now: func() time.Time { return testNow }, OnFatal: func(err error) { ended = err }})
+		m := newTestManager(t, Config{Record: c.record, Cluster: newGroup(s, peers), Node: node, Now: func() time.Time { return testNow }, OnFatal: func(err error) { ended = err }})
 		_, err := (&memberController{Manager: m}).Reconcile(t.Context(), s)
 		if (ended != nil) != (c.hint != "") || (err != nil) != (c.hint != "") || ended != nil && !strings.Contains(ended.Error(), c.hint) {
 			t.Errorf("%s: ended by %v, refused with %v", c.what, ended, err)
@@ -157,8 +157,8 @@ func TestNothingIsProposedAgain(t *testing.T) {
 	s.Cluster = fsm.Cluster{}
 	g := newGroup(s, peers)
 	node := newNodeos()
-	node.view.Finalizers, node.view.Version = []string{}, "v1"
-	m := newManager(Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, First: first, Cluster: g, Node: node, Now: func() time.Time { return testNow }})
+	node.Info.Finalizers, node.Info.Version = []string{}, "v1"
+	m := newTestManager(t, Config{Record: fsm.Member{ID: "a", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion}, First: first, Cluster: g, Node: node, Now: func() time.Time { return testNow }})
 	for range 3 {
 		for _, c := range []Controller{&memberController{Manager: m}, &configController{Manager: m}} {
 			now, _ := g.View()

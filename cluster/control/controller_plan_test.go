@@ -318,7 +318,7 @@ func TestPlanAwait(t *testing.T) {
 
 // TestAdmitAnOldProgram: a member's program must read the whole log.
 func TestAdmitAnOldProgram(t *testing.T) {
-	m := newManager(Config{})
+	m := newTestManager(t, Config{})
 	for version := range uint32(fsm.EntryVersion + 2) {
 		_, err := m.Admit(fsm.PutMember{Member: fsm.Member{ID: "b", EntryVersion: version}})
 		refused := errors.Is(err, fsm.ErrTooOld) && strings.Contains(err.Error(), "members need 12")
@@ -330,7 +330,7 @@ func TestAdmitAnOldProgram(t *testing.T) {
 
 func TestAdmitClampsTheReach(t *testing.T) {
 	now := time.UnixMilli(chain.Slot(1000).UnixMilli())
-	m := newManager(Config{Now: func() time.Time { return now }})
+	m := newTestManager(t, Config{Now: func() time.Time { return now }})
 	for _, c := range []struct {
 		in   fsm.Command
 		want chain.Slot
@@ -359,7 +359,7 @@ func TestAdmitClampsTheReach(t *testing.T) {
 
 // TestAdmitAfterAJump: a leader whose clock jumped grants no slots, to itself or others, but accepts releases.
 func TestAdmitAfterAJump(t *testing.T) {
-	m := newManager(Config{Jumped: func() bool { return true }})
+	m := newTestManager(t, Config{Jumped: func() bool { return true }})
 	for _, c := range []fsm.Command{fsm.Extend{Last: 1}, fsm.Grant{First: 1, Last: 2}, fsm.Transfer{Signed: 1, Last: 2}} {
 		if out, err := m.Admit(c); err == nil {
 			t.Errorf("%#v admitted as %#v", c, out)

@@ -23,7 +23,7 @@ type policyChain struct {
 }
 
 func (c *policyChain) ReadVotes(context.Context) (Votes, error) {
-	elapsed, n := time.Since(c.began), &c.view
+	elapsed, n := time.Since(c.began), &c.Info
 	if c.each != nil {
 		c.each(elapsed)
 	}
@@ -69,9 +69,9 @@ func TestPassKey(t *testing.T) {
 		{name: "to the holder", setup: func(e *finalizerCluster, _ *policyChain) { e.group.State.Lease.Holder = "c" },
 			sent: []string{"key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
 		{name: "the key is elsewhere", setup: func(e *finalizerCluster, _ *policyChain) {
-			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
+			e.contract.active, e.node.Info.Votes.Key = "key-c", "key-c"
 		}, active: "key-c"},
-		{name: "our key has just been accepted", setup: func(e *finalizerCluster, _ *policyChain) { e.node.view.Votes.Key = "key-b" },
+		{name: "our key has just been accepted", setup: func(e *finalizerCluster, _ *policyChain) { e.node.Info.Votes.Key = "key-b" },
 			sent: []string{"key-b"}, active: "key-b", min: time.Second, max: MoveFinalizerKeyTime},
 		{name: "past an unregistered key", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.registered = []string{"key-a", "key-c"}
@@ -100,19 +100,19 @@ func TestPassKey(t *testing.T) {
 		{name: "the chain refuses", setup: func(e *finalizerCluster, _ *policyChain) { e.contract.problem = "no CPU" },
 			sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", max: 3 * time.Second},
 		{name: "finality has long stood still", setup: func(e *finalizerCluster, p *policyChain) {
-			p.stands, e.node.view.FinalAt = true, time.Now().Add(-time.Minute)
+			p.stands, e.node.Info.FinalAt = true, time.Now().Add(-time.Minute)
 		}, active: "key-a"},
 		{name: "the policy never changes", setup: func(_ *finalizerCluster, p *policyChain) {
 			p.each = func(time.Duration) { p.accepted = time.Time{} }
 		}, sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", min: MoveFinalizerKeyTime, max: MoveFinalizerKeyTime},
 		{name: "from a member that is to be removed", from: "c", setup: func(e *finalizerCluster, _ *policyChain) {
-			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
+			e.contract.active, e.node.Info.Votes.Key = "key-c", "key-c"
 		}, sent: []string{"key-a"}, active: "key-a", min: switched, max: 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := newElectorate(t)
-				e.contract.active, e.node.view.Votes.Key = "key-a", "key-a"
+				e.contract.active, e.node.Info.Votes.Key = "key-a", "key-a"
 				p := &policyChain{nodeos: e.node, contract: e.contract, began: time.Now()}
 				e.Manager.node, e.now = p, time.Now
 				for id := range e.group.Reports {
@@ -125,7 +125,7 @@ func TestPassKey(t *testing.T) {
 					c.from = "a"
 				}
 				e.MoveFinalizerKey(t.Context(), c.from)
-				took, v := time.Since(p.began), e.node.view.Votes
+				took, v := time.Since(p.began), e.node.Info.Votes
 				if !slices.Equal(e.contract.sent, c.sent) || v.Key != c.active || v.Next != "" || took < c.min || took > c.max {
 					t.Errorf("after %s: sent %q, votes %+v", took, e.contract.sent, v)
 				}

@@ -118,8 +118,8 @@ func newElectorate(t *testing.T) *finalizerCluster {
 	s.Lease.Last = 1 << 20
 	k := &contract{registered: []string{"key-a", "key-b", "key-c"}, active: "key-b"}
 	e := &finalizerCluster{machine: newMachine(t, newGroup(s, peers), "a", incA), t: t, contract: k}
-	e.finalizer, e.node.view = k, voting(0, 0, 0)
-	e.node.view.Votes.Key = k.active
+	e.finalizer, e.node.Info = k, voting(0, 0, 0)
+	e.node.Info.Votes.Key = k.active
 	for id := range s.Members {
 		e.setKeys(id, "key-"+id)
 	}
@@ -132,7 +132,7 @@ func (e *finalizerCluster) setKeys(id string, keys ...string) {
 	m.Finalizers = keys
 	e.group.State.Members[id] = m
 	if id == e.id {
-		e.node.view.Finalizers = keys
+		e.node.Info.Finalizers = keys
 	}
 }
 
@@ -151,7 +151,7 @@ func (e *finalizerCluster) kill(id string) {
 func (e *finalizerCluster) run(d time.Duration) {
 	for range d / (chain.SlotMillis * time.Millisecond) {
 		e.slot++
-		n := &e.node.view
+		n := &e.node.Info
 		n.Head.Slot, n.Votes.Key, n.Votes.Others = e.slot, e.contract.active, e.slot-1
 		if !slices.Contains(e.mute, n.Votes.Key) {
 			n.Votes.Own = e.slot - 1
@@ -309,7 +309,7 @@ func TestSetupIsCheckedBeforeItIsNeeded(t *testing.T) {
 	e.contract.unreadable = errors.New("timeout")
 	e.run(time.Minute)
 	want(health.CheckUnknown, "timeout")
-	e.node.view.State = "stopped"
+	e.node.Info.State = "stopped"
 	e.run(time.Minute)
 	want(health.CheckUnknown, errNotFollowing.Error())
 	e.wantSent()

@@ -28,7 +28,7 @@ type imagedCluster struct {
 func newImagedCluster(t *testing.T) *imagedCluster {
 	c := &imagedCluster{t: t, group: newGroup(world()), slot: 1000, node: newNodeos()}
 	c.running, c.homes = map[string]*timelineController{}, map[string][]byte{}
-	c.node.view.Finalizers = []string{"key"}
+	c.node.Info.Finalizers = []string{"key"}
 	c.start("a", "b", "c")
 	c.run(time.Minute)
 	return c
@@ -39,10 +39,11 @@ func (c *imagedCluster) start(ids ...string) {
 	for _, id := range ids {
 		conf := Config{Record: c.group.State.Members[id], Cluster: c.group}
 		conf.Now = func() time.Time { return time.UnixMilli(c.slot.UnixMilli()) }
-		if id != "c" {
+		conf.Record.Witness = id == "c"
+		if conf.Record.HasNode() {
 			conf.Node = c.node
 		}
-		m := &timelineController{Manager: newManager(conf), recordedVote: func(string) chain.Slot { return c.recorded }}
+		m := &timelineController{Manager: newTestManager(c.t, conf), recordedVote: func(string) chain.Slot { return c.recorded }}
 		m.save = func(record []byte) error {
 			if c.full {
 				return syscall.ENOSPC
@@ -59,7 +60,7 @@ func (c *imagedCluster) start(ids ...string) {
 func (c *imagedCluster) run(d time.Duration) {
 	for range d / reportInterval {
 		if c.slot++; !c.stalled {
-			c.node.view.FinalSlot = c.slot - 2
+			c.node.Info.FinalSlot = c.slot - 2
 		}
 		for _, id := range slices.Sorted(maps.Keys(c.running)) {
 			s, _ := c.group.View()
@@ -99,7 +100,7 @@ func TestWhoWentBack(t *testing.T) {
 		return func(c *imagedCluster) {
 			c.image("a", "b", "c")()
 			delete(c.running, "b")
-			c.node.view.Votes = Votes{Key: "key", Own: c.slot - onChain*slotsPerSecond}
+			c.node.Info.Votes = Votes{Key: "key", Own: c.slot - onChain*slotsPerSecond}
 			c.recorded = c.slot - recorded*slotsPerSecond
 		}
 	}
@@ -110,9 +111,9 @@ func TestWhoWentBack(t *testing.T) {
 		{"one host", "a", func(c *imagedCluster) { c.image("a")() }},
 		{"a host whose node starts late", "a", func(c *imagedCluster) {
 			c.image("a")()
-			c.node.view.Finalizers = nil
+			c.node.Info.Finalizers = nil
 			c.run(time.Second)
-			c.node.view.Finalizers = []string{"key"}
+			c.node.Info.Finalizers = []string{"key"}
 		}},
 		{"all but the witness", "a b", func(c *imagedCluster) { c.image("a", "b")() }},
 		{"one host while the others restart", "a", func(c *imagedCluster) { c.image("a")(); c.start("b", "c") }},
@@ -205,7 +206,7 @@ func TestAHostThatStartsAwaitsAFinalBlock(t *testing.T) {
 		{"only the manager has restarted", 100, 10, 90, true},
 		{"only the node has restarted", 10, 100, 90, true},
 	} {
-		m := newManager(Config{})
+		m := newTestManager(t, Config{})
 		m.started = test.manager
 		n := NodeView{Finalizers: []string{"key"}, Started: time.UnixMilli(test.node.UnixMilli()), FinalSlot: test.final}
 		if got := m.finality(n).MayTakeVote(); got != test.want {

@@ -230,11 +230,11 @@ func TestMarks(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	m.slot = 200
 	m.Manager.node = everySecondBlock{m.node}
-	m.node.view.Head = blockOf(104)
+	m.node.Info.Head = blockOf(104)
 	if got := m.SlotResults(96); got != "....smsms.s." {
 		t.Errorf("a slot without a later block: %q", got)
 	}
-	m.node.view.Head = blockOf(200)
+	m.node.Info.Head = blockOf(200)
 	if got := m.SlotResults(96); got != "....smsmsmsm" {
 		t.Errorf("%q", got)
 	}

@@ -17,7 +17,7 @@ import (
 // TestHistoryLogger: a member logs each history line that concerns it once, from its join on.
 func TestHistoryLogger(t *testing.T) {
 	var out bytes.Buffer
-	m := newManager(Config{Record: fsm.Member{ID: "b", Incarnation: strings.Repeat("b", 32)}})
+	m := newTestManager(t, Config{Record: fsm.Member{ID: "b", Incarnation: strings.Repeat("b", 32)}})
 	m.log = slog.New(slog.NewJSONHandler(&out, nil))
 	c := &historyLogger{Manager: m}
 	s := &fsm.State{Members: map[string]fsm.Member{}}

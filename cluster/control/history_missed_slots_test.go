@@ -67,7 +67,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			node := newNodeos()
 			arrive := func(producer string, slot chain.Slot, ms time.Duration) {
-				node.arrivals.Add(producer, health.Arrival{Slot: slot, Latency: ms * time.Millisecond}, slot)
+				node.Arrivals().Add(producer, health.Arrival{Slot: slot, Latency: ms * time.Millisecond}, slot)
 			}
 			if !c.deaf {
 				arrive("alice", first-3, -100)
@@ -76,7 +76,7 @@ func TestRoundMissedExplainsEachSlot(t *testing.T) {
 				arrive("carol", first+13, -60)
 			}
 			var out bytes.Buffer
-			m := newManager(Config{
+			m := newTestManager(t, Config{
 				Record: fsm.Member{ID: "b", Incarnation: "now"}, Node: node, Gate: c.gate,
 				Log: slog.New(slog.NewTextHandler(&out, nil)),
 			})

@@ -49,7 +49,7 @@ func TestWhenAHolderExtends(t *testing.T) {
 		"it is well":                           {unchanged, true},
 		"its log is stuck, but it has answers": {logIsStuck, true},
 		"a fixed lease has none":               {all(logIsStuck, fixedLease), false},
-		"its node is not healthy":              {func(c *scene) { c.node.view.Healthy = false }, false},
+		"its node is not healthy":              {func(c *scene) { c.node.Info.Healthy = false }, false},
 		"its clock has just jumped":            {func(c *scene) { c.jumped = func() bool { return true } }, false},
 	}.check(t, atSlot(104), func(c *scene) bool {
 		c.reconcile(t, &extendController{Manager: c.Manager})
@@ -97,7 +97,7 @@ func TestADelayLastsWhileTheHolderLearnsNothing(t *testing.T) {
 	}{
 		"its log is stuck in an attempt": {true, logIsStuck, true},
 		"its log is stuck between two":   {false, logIsStuck, false},
-		"its node fails in an attempt":   {true, func(c *scene) { c.node.view.Healthy = false }, false},
+		"its node fails in an attempt":   {true, func(c *scene) { c.node.Info.Healthy = false }, false},
 	} {
 		s := newScene(t)
 		fixedLease(s) // otherwise the holder learns from the leader's answers

@@ -67,7 +67,7 @@ func TestForked(t *testing.T) {
 		"behind, and nodeos says so": {NodeView{Head: old, ForkedAt: testNow}, true},
 		"only nodeos says so":        {NodeView{Head: s.Final, ForkedAt: testNow}, false},
 	} {
-		m := newManager(Config{Now: func() time.Time { return testNow }})
+		m := newTestManager(t, Config{Now: func() time.Time { return testNow }})
 		m.NoteChainBlock(other, "us") // replaced by the next one
 		m.NoteChainBlock(c.node.Head, "us")
 		if m.forked(s, c.node) != c.forked {

@@ -19,7 +19,7 @@ func follows(first, ourLast, last chain.Slot) func(*scene) {
 			}
 			c.best.add(seenBlock{block: blockOf(slot), producer: producer})
 		}
-		c.node.view.Head = blockOf(last)
+		c.node.Info.Head = blockOf(last)
 	}
 }
 
@@ -48,15 +48,15 @@ func TestWhoLacksOurFinalBlock(t *testing.T) {
 }
 
 func TestWhichFinalBlockIsRecorded(t *testing.T) {
-	lib := func(num uint32) func(*scene) { return func(c *scene) { c.node.view.LIB = num } }
+	lib := func(num uint32) func(*scene) { return func(c *scene) { c.node.Info.LIB = num } }
 	rows[uint32]{
 		"our newest irreversible one": {lib(93), 93},
 		"not another producer's":      {lib(99), 95},
-		"only what is on the disk":    {all(lib(99), func(c *scene) { c.node.view.Unsynced = 6 }), 93},
+		"only what is on the disk":    {all(lib(99), func(c *scene) { c.node.Info.Unsynced = 6 }), 93},
 		"not twice":                   {all(lib(99), finalAt(95)), 0},
 		"not from a fork":             {all(lib(99), otherFinalAt(92)), 0},
 		"not before the node's head has been seen": {
-			all(lib(99), func(c *scene) { c.node.view.Head.ID = blockOf(7).ID }), 0},
+			all(lib(99), func(c *scene) { c.node.Info.Head.ID = blockOf(7).ID }), 0},
 	}.check(t, follows(90, 95, 100), func(c *scene) uint32 { return c.newFinal(c.s).Num })
 }
 
@@ -75,7 +75,7 @@ func (n askedNode) Block(ctx context.Context, num uint32) (chain.Block, bool, er
 
 func TestTheNodeIsAskedForAnOldFinalBlock(t *testing.T) {
 	var failure error
-	has := func(c *scene) { c.node.blocks[50] = blockOf(50) }
+	has := func(c *scene) { c.node.Blocks[50] = blockOf(50) }
 	rows[string]{
 		"it has that block":          {all(finalAt(50), has), "1 requests, forked false"},
 		"it has another one":         {all(otherFinalAt(50), has), "forked true"},
@@ -83,22 +83,22 @@ func TestTheNodeIsAskedForAnOldFinalBlock(t *testing.T) {
 		"it does not answer":         {all(finalAt(50), func(*scene) { failure = errLost }), "2 requests, forked false"},
 		"the block is still at hand": {finalAt(95), "0 requests, forked false"},
 		"the node is behind it":      {finalAt(102), "0 requests, forked false"},
-		"the node is not healthy":    {all(finalAt(50), func(c *scene) { c.node.view.Healthy = false }), "0 requests"},
+		"the node is not healthy":    {all(finalAt(50), func(c *scene) { c.node.Info.Healthy = false }), "0 requests"},
 		"no block is recorded":       {unchanged, "0 requests, forked false"},
 		"an earlier run differed": {all(finalAt(50), has, func(c *scene) {
 			c.forkCheck.Store(&forkCheck{final: c.s.Final, differs: true})
 		}), "1 requests, forked false"},
 		"the node has no head yet": {all(finalAt(50), func(c *scene) {
-			c.node.view.Head, c.node.view.ForkedAt = chain.Block{}, c.now()
+			c.node.Info.Head, c.node.Info.ForkedAt = chain.Block{}, c.now()
 		}), "forked false"},
 		"a peer's line about a node that is barely behind": {
-			all(finalAt(102), func(c *scene) { c.node.view.ForkedAt = c.now() }), "forked false"},
+			all(finalAt(102), func(c *scene) { c.node.Info.ForkedAt = c.now() }), "forked false"},
 	}.check(t, all(follows(90, 95, 100), func(*scene) { failure = nil }), func(c *scene) string {
 		requests := 0
 		c.Manager.node = askedNode{c.node, &requests, failure}
 		for range 2 {
 			c.reconcile(t, &forkController{c.Manager})
 		}
-		return fmt.Sprintf("%d requests, forked %t", requests, c.forked(c.s, c.node.view))
+		return fmt.Sprintf("%d requests, forked %t", requests, c.forked(c.s, c.node.Info))
 	})
 }

@@ -177,7 +177,7 @@ func TestALeaseWithoutABlockIsNoProduction(t *testing.T) {
 
 func TestANewClusterReportsABlockThatIsOlderThanARound(t *testing.T) {
 	c := newFirstLease(t)
-	c.node.view.Schedule = threeProducers
+	c.node.Info.Schedule = threeProducers
 	c.NoteChainBlock(blockOf(83), "us")
 	c.slot = 500
 	f := c.report(c.group.State).Foreign
@@ -192,12 +192,12 @@ func TestANewClusterReportsABlockThatIsOlderThanARound(t *testing.T) {
 func TestBlockOneWithOutsidePeersIsNoNewChain(t *testing.T) {
 	c := newFirstLease(t)
 	c.slot = 500
-	c.node.view.Head = chain.Block{Slot: 1, Num: 1}
-	c.node.view.Schedule = []string{"us"}
+	c.node.Info.Head = chain.Block{Slot: 1, Num: 1}
+	c.node.Info.Schedule = []string{"us"}
 	if why := c.report(c.group.State).Unsure; why != "" {
 		t.Errorf("without peers: %s", why)
 	}
-	c.node.view.Configured = []string{"peer:1"}
+	c.node.Info.Configured = []string{"peer:1"}
 	if why := c.report(c.group.State).Unsure; !strings.Contains(why, "at block 1") {
 		t.Errorf("with a peer: %q", why)
 	}
@@ -208,8 +208,8 @@ func TestAClusterOutsideTheFirstScheduleBeginsNoChain(t *testing.T) {
 	for _, schedule := range [][]string{{"eosio"}, nil} {
 		c := newFirstLease(t)
 		c.slot = 500
-		c.node.view.Head = chain.Block{Slot: 1, Num: 1}
-		c.node.view.Schedule = schedule
+		c.node.Info.Head = chain.Block{Slot: 1, Num: 1}
+		c.node.Info.Schedule = schedule
 		why := c.report(c.group.State).Unsure
 		c.change("b", func(r *health.Report) { r.Unsure = why })
 		if got := c.lead(); got != "waits" {

@@ -66,7 +66,7 @@ func givesBack(t *testing.T, kind string, ahead chain.Slot) {
 		return nil
 	}
 	if kind == "release" {
-		m.node.view.Healthy = false
+		m.node.Info.Healthy = false
 		m.reconcile(t, &releaseController{Manager: m.Manager})
 	} else {
 		m.handoff(t, g, 3, fsm.StepStop)
@@ -120,10 +120,10 @@ func TestLostResponseDoesNotReopenTheGate(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	c := &releaseController{Manager: m.Manager}
 	m.permit(t)
-	m.node.view.Healthy = false
+	m.node.Info.Healthy = false
 	g.Before = func(fsm.Command) error { return errLost }
 	m.reconcile(t, c)
-	m.node.view.Healthy = true
+	m.node.Info.Healthy = true
 	for range 3 {
 		m.permit(t)
 		if m.gate.may(m.slot + 1) {
@@ -193,9 +193,9 @@ func TestAnUnpausedNodeMaySign(t *testing.T) {
 			g.Set(func(s *fsm.State) { s.Lease = l })
 			s = g.State
 			m.slot += chain.Slot(random.IntN(3))
-			m.node.view.Healthy = random.IntN(10) > 0
+			m.node.Info.Healthy = random.IntN(10) > 0
 			if random.IntN(3) == 0 {
-				m.node.view.Paused = !m.node.view.Paused // by an operator
+				m.node.Info.Paused = !m.node.Info.Paused // by an operator
 			}
 			m.permit(t)
 			m.reconcile(t, p)
@@ -256,7 +256,7 @@ func TestResumeWaitsForTheLastBlock(t *testing.T) {
 				}
 				other := last
 				other.ID = blockOf(99).ID
-				m.node.blocks[last.Num] = other
+				m.node.Blocks[last.Num] = other
 				if look() {
 					t.Fatal("the node runs on another block at that height")
 				}
@@ -271,7 +271,7 @@ func TestResumeWaitsForTheLastBlock(t *testing.T) {
 					}
 					continue
 				}
-				m.node.blocks[last.Num] = last
+				m.node.Blocks[last.Num] = last
 				if !look() {
 					t.Fatal("the block is there, and the node does not run")
 				}
@@ -398,7 +398,7 @@ func TestTheGraceIsCountedFromTheBarrier(t *testing.T) {
 			}
 			return nil
 		}
-		m := newManager(Config{Record: fsm.Member{ID: "b", Incarnation: incB}, Cluster: g, Node: newNodeos(), Gate: newSigner()})
+		m := newTestManager(t, Config{Record: fsm.Member{ID: "b", Incarnation: incB}, Cluster: g, Node: newNodeos(), Gate: newSigner()})
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		done := make(chan struct{})

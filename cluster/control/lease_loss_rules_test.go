@@ -43,13 +43,13 @@ func TestWhenLostBlocksMoveTheLease(t *testing.T) {
 }
 
 func TestWhenAHolderStaysOnItsOwnFork(t *testing.T) {
-	head := func(slot chain.Slot) func(*scene) { return func(c *scene) { c.node.view.Head = blockOf(slot) } }
+	head := func(slot chain.Slot) func(*scene) { return func(c *scene) { c.node.Info.Head = blockOf(slot) } }
 	base := all(amongOthers, atSlot(130), counted(72, damaged), earlier(fsm.Lease{Holder: "b", First: 60, Last: 99}))
 	rows[bool]{
 		"its successor did no better": {head(119), true},
 		"its head is not its own":     {head(121), false},
 		"our next window is near":     {all(head(119), atSlot(138)), false},
-	}.check(t, base, func(c *scene) bool { return mayStayOnOwnFork(c.s, []string{"b"}, c.node.view.Head.Slot, c.slot) })
+	}.check(t, base, func(c *scene) bool { return mayStayOnOwnFork(c.s, []string{"b"}, c.node.Info.Head.Slot, c.slot) })
 }
 
 func TestWhichBlocksAreFollowedToTheOtherNodes(t *testing.T) {
@@ -93,9 +93,9 @@ func TestWhichWindowsEndedPunctually(t *testing.T) {
 func TestWhenUndeliveredBlocksEndALease(t *testing.T) {
 	var successors []string
 	base := all(amongOthers, atSlot(114), headOf("b", 107), headOf("c", 107), func(c *scene) {
-		successors, c.node.view.Head, c.node.view.LIB = []string{"b", "c"}, blockOf(114), 106
+		successors, c.node.Info.Head, c.node.Info.LIB = []string{"b", "c"}, blockOf(114), 106
 	})
-	savanna := func(c *scene) { c.node.view.Savanna = true }
+	savanna := func(c *scene) { c.node.Info.Savanna = true }
 	gaveUp := func(released bool, last chain.Slot) func(*scene) {
 		l := fsm.Lease{Released: released, Last: last}
 		return all(counted(72, damaged), earlier(l), earlier(l), earlier(l))
@@ -110,8 +110,8 @@ func TestWhenUndeliveredBlocksEndALease(t *testing.T) {
 		"one is on a rival fork": {reports("c", func(r *health.Report) { r.Head.Num = 108 }), false},
 
 		"one lacks them, and so do the finalizers": {all(dead("c"), savanna), true},
-		"it is too early for their votes":          {all(dead("c"), savanna, func(c *scene) { c.node.view.Head = blockOf(110) }), false},
-		"finality had stopped before":              {all(dead("c"), savanna, func(c *scene) { c.node.view.LIB = 90 }), false},
+		"it is too early for their votes":          {all(dead("c"), savanna, func(c *scene) { c.node.Info.Head = blockOf(110) }), false},
+		"finality had stopped before":              {all(dead("c"), savanna, func(c *scene) { c.node.Info.LIB = 90 }), false},
 
 		"neither can take over":          {func(*scene) { successors = nil }, false},
 		"every member has given up":      {gaveUp(true, 75), false},
@@ -119,7 +119,7 @@ func TestWhenUndeliveredBlocksEndALease(t *testing.T) {
 		"those leases were not released": {gaveUp(false, 75), true},
 	}.check(t, base, func(c *scene) bool {
 		d := delivery{followers: []string{"b", "c"}, sent: []sentBlock{{blockOf(108), timeOf(108).Add(time.Second)}}}
-		return d.planUndelivered(c.s, c.peers, c.node.view, successors) != ""
+		return d.planUndelivered(c.s, c.peers, c.node.Info, successors) != ""
 	})
 }
 

@@ -108,12 +108,12 @@ func TestMemberWaitsUntilItKnowsTheLastRound(t *testing.T) {
 			s.Lease = c.lease
 			m := newMachine(t, newGroup(s, peers), "b", incB)
 			m.slot = c.now
-			m.node.view.Schedule, m.node.view.Unseen, m.node.view.Behind = threeProducers, c.unseen, c.behind
+			m.node.Info.Schedule, m.node.Info.Unseen, m.node.Info.Behind = threeProducers, c.unseen, c.behind
 			if c.alone {
 				a := s.Members["a"]
 				a.P2P = "a:1"
 				s.Members["a"] = a
-				m.started, m.node.view.Configured, m.node.view.Connected, m.node.view.Peers = 490, []string{"peer:1", "a:1"}, []string{"a:1"}, 1
+				m.started, m.node.Info.Configured, m.node.Info.Connected, m.node.Info.Peers = 490, []string{"peer:1", "a:1"}, []string{"a:1"}, 1
 			}
 			r := m.report(s)
 			if !strings.Contains(r.Unsure, c.want) || c.want == "" && r.Unsure != "" {
@@ -147,7 +147,7 @@ func TestReportOfAnOutsideProducer(t *testing.T) {
 	s.Lease = fsm.Lease{Epoch: 1, Holder: "a", First: 36, Last: 47, Released: true}
 	s.LastBlock = blockOf(47)
 	m := newMachine(t, newGroup(s, peers), "b", incB)
-	m.node.view.Schedule = threeProducers
+	m.node.Info.Schedule = threeProducers
 	m.NoteChainBlock(chain.Block{Slot: 1, Num: 1}, "us") // the first block of a chain has no signer
 	m.NoteChainBlock(blockOf(50), "x")
 	m.slot = 50

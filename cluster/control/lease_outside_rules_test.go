@@ -34,23 +34,23 @@ func TestAProofIsReportedForARound(t *testing.T) {
 		"within the lease":                {proof(101), true},
 		"from before the lease":           {proof(99), false},
 		"the longest round may still run": {all(proof(101), atSlot(101+defaultRoundSlots)), true},
-	}.check(t, unchanged, func(c *scene) bool { return c.foreignReport(c.s, c.node.view) != nil })
+	}.check(t, unchanged, func(c *scene) bool { return c.foreignReport(c.s, c.node.Info) != nil })
 }
 
 func TestANewerForeignBlockReplacesAProof(t *testing.T) {
 	c := newScene(t)
 	c.mismatchedBlock.Store(&seenBlock{block: blockOf(101), producer: "bp"})
 	c.NoteChainBlock(blockOf(106), "bp")
-	if got := c.foreignReport(c.s, c.node.view); got.Slot != 106 {
+	if got := c.foreignReport(c.s, c.node.Info); got.Slot != 106 {
 		t.Errorf("got %+v, want the block of slot 106", got)
 	}
 }
 
 func TestWhenAMemberCannotRuleOutAnotherProducer(t *testing.T) {
-	behind := func(c *scene) { c.node.view.Behind = 9 }
+	behind := func(c *scene) { c.node.Info.Behind = 9 }
 	peers := func(configured, connected []string) func(*scene) {
 		return func(c *scene) {
-			c.started, c.node.view.Configured, c.node.view.Connected = c.slot, configured, connected
+			c.started, c.node.Info.Configured, c.node.Info.Connected = c.slot, configured, connected
 		}
 	}
 	outside := []string{"relay:9876"}
@@ -65,8 +65,8 @@ func TestWhenAMemberCannotRuleOutAnotherProducer(t *testing.T) {
 		"it is connected":                     {peers(outside, outside), ""},
 		"its connections are unknown":         {peers(outside, nil), ""},
 		"none is configured":                  {peers(nil, []string{}), ""},
-		"slots of unknown owners are missing": {func(c *scene) { c.node.view.Unseen = 150 }, "last round"},
-	}.check(t, atSlot(200), func(c *scene) string { return c.foreignUnknownReason(c.s, c.node.view) })
+		"slots of unknown owners are missing": {func(c *scene) { c.node.Info.Unseen = 150 }, "last round"},
+	}.check(t, atSlot(200), func(c *scene) string { return c.foreignUnknownReason(c.s, c.node.Info) })
 }
 
 func TestAForeignBlockIsJudgedByTheNextLease(t *testing.T) {

@@ -85,7 +85,7 @@ func TestTheSuccessorWaitsForTheLastSlot(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := newMachine(t, g, "b", incB)
-		m.slot, m.offset, m.node.view.Head.Slot = 104, c.into, c.head
+		m.slot, m.offset, m.node.Info.Head.Slot = 104, c.into, c.head
 		m.permit(t)
 		if m.reconcile(t, m.production()); m.node.View().Paused == c.runs {
 			t.Errorf("%s: paused is %v", c.name, c.runs)

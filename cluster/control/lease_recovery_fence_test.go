@@ -91,7 +91,7 @@ func TestBlocksOfAnotherChainAreNotTheOldGroups(t *testing.T) {
 	m := newMachine(t, newGroup(s, peers), "a", incA)
 	m.NoteChainBlock(blockOf(102), "bp")
 	for chainID, want := range map[string]bool{s.Cluster.ChainID: true, defaultChain: false} {
-		m.node.view.ChainID = chainID
+		m.node.Info.ChainID = chainID
 		if got := m.oldGroupResumed(m.leaseInput(s, 0)); got != want {
 			t.Errorf("on the chain %s: got %t, want %t", chainID, got, want)
 		}

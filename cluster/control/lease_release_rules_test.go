@@ -12,7 +12,7 @@ import (
 func TestReasonsToRelease(t *testing.T) {
 	var in releaseInput
 	base := func(c *scene) {
-		c.node.view.Paused = false
+		c.node.Info.Paused = false
 		in = releaseInput{
 			ours: true, resumed: 100, gate: GateView{Given: 103},
 			owner: func(chain.Slot) (string, bool) { return "bp", true },
@@ -26,7 +26,7 @@ func TestReasonsToRelease(t *testing.T) {
 		"production is given away": {yieldedFrom(103), "outside of this cluster"},
 		"its blocks are lost":      {func(*scene) { in.hasSuccessor, in.lossReason = true, "lost" }, "lost"},
 		"its node has stopped between windows": {
-			all(amongOthers, atSlot(90), func(c *scene) { c.node.view.State = "failed" }), "node not healthy"},
+			all(amongOthers, atSlot(90), func(c *scene) { c.node.Info.State = "failed" }), "node not healthy"},
 
 		"its log lags while it builds a block": {lags, ""},
 		"right after a block":                  {all(lags, func(*scene) { in.gate.Given = 104 }), "raft log"},
@@ -34,9 +34,9 @@ func TestReasonsToRelease(t *testing.T) {
 
 		"it has skipped a slot": {skipped, "went by unsigned"},
 		"whether it is paused is unknown": {
-			all(skipped, func(c *scene) { c.node.view.Paused, c.node.view.PausedKnown = true, false }), "went by unsigned"},
+			all(skipped, func(c *scene) { c.node.Info.Paused, c.node.Info.PausedKnown = true, false }), "went by unsigned"},
 		"with a refusal without text": {
-			all(skipped, func(c *scene) { c.node.view.Refused.At = c.now() }), "a slot of ours went by unsigned"},
+			all(skipped, func(c *scene) { c.node.Info.Refused.At = c.now() }), "a slot of ours went by unsigned"},
 
 		"it has been silent":        {silent, "9 slots of ours"},
 		"for longer than a window":  {all(silent, atSlot(200)), "13 slots of ours"},
@@ -49,13 +49,13 @@ func TestReasonsToRelease(t *testing.T) {
 		"a successor does": {all(silent, record("a", func(m *fsm.Member) { m.Producers = []string{"other"} }),
 			func(*scene) { in.successorHasAllAccounts = true }), "9 slots of ours"},
 	}.check(t, base, func(c *scene) string {
-		in.state, in.node, in.now, in.at = c.s, c.node.view, c.slot, c.now()
+		in.state, in.node, in.now, in.at = c.s, c.node.Info, c.slot, c.now()
 		return planRelease(in)
 	})
 }
 
 func TestWhenAHolderIsCutOff(t *testing.T) {
-	peerless := func(c *scene) { c.node.view.Configured = []string{"relay:9876"} }
+	peerless := func(c *scene) { c.node.Info.Configured = []string{"relay:9876"} }
 	base := all(atSlot(103), follows(90, 102, 102))
 	rows[string]{
 		"it is well":             {unchanged, ""},
@@ -77,10 +77,10 @@ func TestWhenAHolderIsCutOff(t *testing.T) {
 func TestSlotsCountAsUnsignedOnlyAfterAResume(t *testing.T) {
 	rows[chain.Slot]{
 		"the node produces":    {unchanged, 103},
-		"it is paused":         {func(c *scene) { c.node.view.Paused = true }, 0},
-		"its flag is unknown":  {func(c *scene) { c.node.view.PausedKnown = false }, 0},
+		"it is paused":         {func(c *scene) { c.node.Info.Paused = true }, 0},
+		"its flag is unknown":  {func(c *scene) { c.node.Info.PausedKnown = false }, 0},
 		"it is not the holder": {func(c *scene) { c.s.Lease.Holder = "b" }, 0},
-	}.check(t, all(follows(100, 102, 102), func(c *scene) { c.node.view.Paused = false }), func(c *scene) chain.Slot {
+	}.check(t, all(follows(100, 102, 102), func(c *scene) { c.node.Info.Paused = false }), func(c *scene) chain.Slot {
 		controller := &releaseController{Manager: c.Manager, epoch: 2, resumed: 50}
 		c.reconcile(t, controller)
 		return controller.resumed

@@ -66,7 +66,7 @@ func TestALateExtensionIsNotTheNodesFault(t *testing.T) {
 	s, peers := world()
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)
-	m.node.view.Paused, m.node.view.Schedule, m.node.view.Head.Slot = false, s.Round.Schedule, 101
+	m.node.Info.Paused, m.node.Info.Schedule, m.node.Info.Head.Slot = false, s.Round.Schedule, 101
 	m.gate.view.Given, m.offset = 104, 100*ms
 	c := &releaseController{Manager: m.Manager}
 	for m.slot = 103; g.State.Lease.Open(); m.slot++ {

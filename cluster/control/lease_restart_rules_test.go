@@ -102,21 +102,21 @@ func TestWhichWindowsTheFenceTakesForEmpty(t *testing.T) {
 	counts := func(blocks int) func(*scene) {
 		return func(c *scene) { c.Manager.node = countingNode{c.node, blocks} }
 	}
-	head := func(slot chain.Slot) func(*scene) { return func(c *scene) { c.node.view.Head = blockOf(slot) } }
+	head := func(slot chain.Slot) func(*scene) { return func(c *scene) { c.node.Info.Head = blockOf(slot) } }
 	rows[bool]{
 		"no block, and a later one":   {all(counts(0), head(120)), true},
 		"a block":                     {all(counts(1), head(120)), false},
 		"the node cannot tell":        {head(120), false},
 		"no later block":              {all(counts(0), head(107)), false},
-		"nobody else could build one": {all(counts(0), func(c *scene) { c.node.view.Schedule = []string{"bp"} }), true},
-	}.check(t, func(c *scene) { c.node.view.Schedule = []string{"bp", "x", "y"} }, func(c *scene) bool {
-		return c.fenceView(c.s, c.node.view).Empty(108)
+		"nobody else could build one": {all(counts(0), func(c *scene) { c.node.Info.Schedule = []string{"bp"} }), true},
+	}.check(t, func(c *scene) { c.node.Info.Schedule = []string{"bp", "x", "y"} }, func(c *scene) bool {
+		return c.fenceView(c.s, c.node.Info).Empty(108)
 	})
 
 	c := newScene(t)
-	c.node.view.Schedule = []string{"bp", "x", "y"}
-	c.seenBlocks.recordSchedule(c.node.view)
-	if ours := c.fenceView(c.s, c.node.view).Ours; !ours(108) || ours(120) {
+	c.node.Info.Schedule = []string{"bp", "x", "y"}
+	c.seenBlocks.recordSchedule(c.node.Info)
+	if ours := c.fenceView(c.s, c.node.Info).Ours; !ours(108) || ours(120) {
 		t.Errorf("got ours %t for slot 108 and %t for 120, want only the first", ours(108), ours(120))
 	}
 }
@@ -143,12 +143,12 @@ func TestARecoveredClusterWaitsForItsTurn(t *testing.T) {
 		"the node cannot tell":     {func(c *scene) { c.Manager.node = c.node }, false},
 		"the old group has signed": {func(c *scene) { c.NoteChainBlock(blockOf(150), "bp") }, false},
 	}.check(t, all(recovered, func(c *scene) {
-		c.node.view.Schedule = []string{"bp"}
-		c.seenBlocks.recordSchedule(c.node.view)
+		c.node.Info.Schedule = []string{"bp"}
+		c.seenBlocks.recordSchedule(c.node.Info)
 		c.Manager.node = countingNode{c.node, 0}
 	}), func(c *scene) (getsTurn bool) {
 		for slot := chain.Slot(300); slot < 300+2*chain.WindowSlots; slot++ {
-			getsTurn = getsTurn || c.turnWaitReason(c.s, c.node.view, slot) == ""
+			getsTurn = getsTurn || c.turnWaitReason(c.s, c.node.Info, slot) == ""
 		}
 		return getsTurn
 	})

@@ -123,7 +123,7 @@ func TestARestartedClockIsJudgedAtOnce(t *testing.T) {
 		peers[id] = p
 	}
 	g := newGroup(s, peers)
-	m := newManager(Config{Record: fsm.Member{ID: "c", Incarnation: incC}, Cluster: g, Now: func() time.Time { return now }})
+	m := newTestManager(t, Config{Record: fsm.Member{ID: "c", Incarnation: incC}, Cluster: g, Now: func() time.Time { return now }})
 	if _, err := (&leaseController{Manager: m}).Reconcile(t.Context(), s); err != nil {
 		t.Fatal(err)
 	}

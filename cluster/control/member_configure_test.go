@@ -15,7 +15,7 @@ func TestConfigure(t *testing.T) {
 	s, peers := world()
 	g := newGroup(s, peers)
 	var kept Settings
-	m := newManager(Config{
+	m := newTestManager(t, Config{
 		Record:  fsm.Member{ID: "a", Incarnation: strings.Repeat("1", 32), Priority: 3, EntryVersion: fsm.EntryVersion},
 		Cluster: g, Keep: func(s Settings) error { kept = s; return nil }, Now: func() time.Time { return testNow },
 	})

@@ -32,7 +32,7 @@ func TestAReaderIsWellButNoCandidate(t *testing.T) {
 
 func TestAReaderReportsWithoutAGate(t *testing.T) {
 	s, peers := world()
-	m := newManager(Config{
+	m := newTestManager(t, Config{
 		Record: fsm.Member{ID: "b", Incarnation: incB, Reader: true}, Cluster: newGroup(s, peers), Node: newNodeos(),
 		Reader: func() health.Reader { return health.Reader{Head: 7} }, Now: func() time.Time { return testNow },
 	})

@@ -36,7 +36,7 @@ func TestTheLastNodeTakesOverAlthoughItListsAFormerMember(t *testing.T) {
 			}
 			b := newMachine(t, g, "b", incB)
 			b.slot = 110
-			n := &b.node.view
+			n := &b.node.Info
 			n.Schedule = c.schedule
 			n.Head = blockOf(104)
 			n.Configured = []string{"a:9876", c.peer}

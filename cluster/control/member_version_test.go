@@ -15,7 +15,7 @@ func TestARecordKeepsTheVersionInUse(t *testing.T) {
 			s.Members[id] = m
 		}
 		g := newGroup(s, peers)
-		m := newManager(Config{
+		m := newTestManager(t, Config{
 			Record:  fsm.Member{ID: "new", Incarnation: incB[:31] + "1", EntryVersion: fsm.EntryVersion},
 			Cluster: g, Now: func() time.Time { return testNow },
 		})

@@ -154,7 +154,7 @@ func TestBlocksOfAnotherChainAreNoDoubleSigning(t *testing.T) {
 		peers["a"] = health.Peer{Alive: true, Seen: testNow, Report: health.Report{Incarnation: incA, Signed: blockOf(103)}}
 		m := newMachine(t, newGroup(s, peers), "b", incB)
 		m.group.Answers = map[string][]chain.Block{"a": {blockOf(103)}}
-		m.node.view.ChainID = c.chainID
+		m.node.Info.ChainID = c.chainID
 		m.NoteChainBlock(chain.Block{Slot: 103, Num: 7}, "bp")
 		m.reconcile(t, m.watch)
 		sealed := m.gate.View().Sealed

@@ -19,19 +19,19 @@ func (deafNode) Resume(context.Context) error { return errLost }
 
 func TestWhichOrdersTheNodeGets(t *testing.T) {
 	var resumedFor uint64 // the epoch of the last resume, in the node's first run
-	produces := func(c *scene) { resumedFor, c.node.view.Paused = 3, false }
+	produces := func(c *scene) { resumedFor, c.node.Info.Paused = 3, false }
 	standby := func(c *scene) { c.s.Lease.Holder = "b" }
-	atFork := func(c *scene) { c.node.view.Head = blockOf(102) }
+	atFork := func(c *scene) { c.node.Info.Head = blockOf(102) }
 	rows[string]{
 		"a new holder":                    {unchanged, "[resume]"},
 		"one that produces":               {produces, "[]"},
 		"while its permit is renewed":     {all(produces, func(c *scene) { c.gate.Permit(0, 0, 0) }), "[]"},
 		"without the last holder's block": {all(produces, func(c *scene) { c.s.After = blockOf(99) }), "[]"},
-		"a new run of its node":           {all(produces, func(c *scene) { c.node.view.Run = 2 }), "[resume]"},
-		"a node that is starting":         {func(c *scene) { c.node.view.State, c.node.view.PausedKnown = "starting", false }, "[]"},
+		"a new run of its node":           {all(produces, func(c *scene) { c.node.Info.Run = 2 }), "[resume]"},
+		"a node that is starting":         {func(c *scene) { c.node.Info.State, c.node.Info.PausedKnown = "starting", false }, "[]"},
 
 		"a paused standby":        {standby, "[]"},
-		"whose flag is unknown":   {all(standby, func(c *scene) { c.node.view.PausedKnown = false }), "[pause]"},
+		"whose flag is unknown":   {all(standby, func(c *scene) { c.node.Info.PausedKnown = false }), "[pause]"},
 		"whose flag may be stale": {all(standby, func(*scene) { resumedFor = 3 }), "[pause]"},
 
 		"before a hard fork": {all(atFork, hardForkAt(103, 0)), "[resume]"},
@@ -42,14 +42,14 @@ func TestWhichOrdersTheNodeGets(t *testing.T) {
 		}), "[resume]"},
 	}.check(t, func(c *scene) { resumedFor = 0; c.permit(t) }, func(c *scene) string {
 		c.reconcile(t, &productionController{Manager: c.Manager, run: 1, resumed: resumedFor})
-		return fmt.Sprint(c.node.calls)
+		return fmt.Sprint(c.node.Calls)
 	})
 }
 
 func TestAnOrderThatFailsIsReported(t *testing.T) {
 	rows[bool]{
 		"a resume": {unchanged, true},
-		"a pause":  {func(c *scene) { c.s.Lease.Holder, c.node.view.Paused = "b", false }, true},
+		"a pause":  {func(c *scene) { c.s.Lease.Holder, c.node.Info.Paused = "b", false }, true},
 	}.check(t, func(c *scene) { c.permit(t); c.Manager.node = deafNode{c.node} }, func(c *scene) bool {
 		return c.ask(c.production()) != nil
 	})
@@ -60,12 +60,12 @@ func TestResumesForALateVoteAreLoggedOnce(t *testing.T) {
 	c.permit(t)
 	controller := &productionController{Manager: c.Manager, run: 1, epoch: 3, resumed: 3}
 	for range 2 {
-		c.node.view = voting(c.slot, 20, 1)
-		c.node.view.Paused = true
+		c.node.Info = voting(c.slot, 20, 1)
+		c.node.Info.Paused = true
 		c.reconcile(t, controller)
 	}
-	if len(c.node.calls) != 2 || c.logged("our finalizer is not voting") != 1 {
-		t.Errorf("got the orders %v and this log, want two resumes and one line:\n%s", c.node.calls, &c.lines)
+	if len(c.node.Calls) != 2 || c.logged("our finalizer is not voting") != 1 {
+		t.Errorf("got the orders %v and this log, want two resumes and one line:\n%s", c.node.Calls, &c.lines)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestWhetherTheNodeHasABlock(t *testing.T) {
 		"an unknown slot":        {chain.Block{Num: 98}, nil, true},
 	} {
 		s := newScene(t)
-		s.node.blocks[99] = blockOf(99)
+		s.node.Blocks[99] = blockOf(99)
 		s.Manager.node = askedNode{s.node, new(int), c.err}
 		if got := s.production().hasBlock(t.Context(), c.block); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

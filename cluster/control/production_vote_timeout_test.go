@@ -90,8 +90,8 @@ func TestHolderKeepsProducing(t *testing.T) {
 	step := func() {
 		m.slot++
 		now := m.now()
-		calls := len(m.node.calls)
-		n := &m.node.view
+		calls := len(m.node.Calls)
+		n := &m.node.Info
 		if ownVotes || clock.own.IsZero() {
 			clock.own = now
 		}
@@ -119,7 +119,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 			}
 		}
 		m.reconcile(t, p)
-		if len(m.node.calls) > calls { // a resume restarts both timers
+		if len(m.node.Calls) > calls { // a resume restarts both timers
 			clock = pauses{now, now}
 		}
 	}
@@ -133,7 +133,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	if missed != 0 || due < 190 {
 		t.Errorf("%d of %d slots were missed while the member with the active key was away", missed, due)
 	}
-	if n := len(m.node.calls); n > 70 {
+	if n := len(m.node.Calls); n > 70 {
 		t.Errorf("nodeos was told %d times", n)
 	}
 	othersAreVoting = false
@@ -141,12 +141,12 @@ func TestHolderKeepsProducing(t *testing.T) {
 		step()
 	}
 	missed, due = 0, 0
-	calls := len(m.node.calls)
+	calls := len(m.node.Calls)
 	for range 300 {
 		step()
 	}
-	if missed != due || due == 0 || len(m.node.calls) != calls {
-		t.Errorf("cut off from all other finalizers it produced %d of %d slots, and was told %v", due-missed, due, m.node.calls[calls:])
+	if missed != due || due == 0 || len(m.node.Calls) != calls {
+		t.Errorf("cut off from all other finalizers it produced %d of %d slots, and was told %v", due-missed, due, m.node.Calls[calls:])
 	}
 	if m.SelfPauseReason() == "" {
 		t.Error("nobody is told why it does not produce")
@@ -154,7 +154,7 @@ func TestHolderKeepsProducing(t *testing.T) {
 	othersAreVoting = true
 	for range 60 {
 		step()
-		m.node.view.Paused = m.node.view.Paused && m.now().Sub(clock.others) > 6*time.Second // nodeos resumes automatically
+		m.node.Info.Paused = m.node.Info.Paused && m.now().Sub(clock.others) > 6*time.Second // nodeos resumes automatically
 	}
 	if m.SelfPauseReason() != "" || m.node.View().Paused {
 		t.Errorf("the votes are back: withheld %q, paused %v", m.SelfPauseReason(), m.node.View().Paused)
@@ -192,7 +192,7 @@ func TestFinalElsewhere(t *testing.T) {
 	s, peers := world()
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)
-	m.node.view.LIB = 500
+	m.node.Info.LIB = 500
 	told := func(lib uint32) {
 		all := map[string]health.Peer{}
 		for id, p := range peers {

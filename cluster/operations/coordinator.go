@@ -85,7 +85,22 @@ func New(c Config) (*Coordinator, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	return newCoordinator(c), nil
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	if c.Hold == nil {
+		c.Hold = func(string) bool { return false }
+	}
+	m := &Coordinator{
+		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
+		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
+	}
+	m.turnLock = make(chan struct{}, 1)
+	m.restores = newSnapshotRestores(m)
+	return m, nil
 }
 
 // validate requires the options whose zero value would turn a rule off.
@@ -97,28 +112,6 @@ func (c Config) validate() error {
 		return errors.New("operations: Config.BeforeStop is required with a node, or a stop could halt our finalizer")
 	}
 	return nil
-}
-
-func newCoordinator(c Config) *Coordinator {
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
-	if c.BeforeStop == nil {
-		c.BeforeStop = func(context.Context) {}
-	}
-	if c.Hold == nil {
-		c.Hold = func(string) bool { return false }
-	}
-	m := &Coordinator{
-		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
-		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
-	}
-	m.turnLock = make(chan struct{}, 1)
-	m.restores = newSnapshotRestores(m)
-	return m
 }
 
 // Run performs this member's part of operations until ctx is canceled, then waits for running work.

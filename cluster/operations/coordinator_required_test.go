@@ -11,7 +11,7 @@ func TestNewRequiresTheOptionsOfItsRules(t *testing.T) {
 		"Updater":    func(c *Config) { c.Updater = nil },
 		"BeforeStop": func(c *Config) { c.BeforeStop = nil },
 	} {
-		c := Config{Node: &nodeos{}, Updater: newFakeHome(), BeforeStop: func(context.Context) {}}
+		c := Config{Node: newNodeos(), Updater: newFakeHome(), BeforeStop: func(context.Context) {}}
 		if err := c.validate(); err != nil {
 			t.Fatal(err)
 		}

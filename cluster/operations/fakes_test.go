@@ -11,7 +11,6 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/controltest"
-	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -30,54 +29,47 @@ var (
 
 type group = controltest.Group
 
-// nodeos simulates a node and its gate; the test sets their state.
-type nodeos struct {
+type nodeos = controltest.Node[control.NodeView, control.Votes]
+
+// newNodeos returns a healthy node that is paused.
+func newNodeos() *nodeos {
+	return &nodeos{
+		Info:      control.NodeView{State: "running", Run: 1, Healthy: true, Paused: true, PausedKnown: true},
+		SetPaused: func(v *control.NodeView, paused bool) { v.Paused, v.PausedKnown = paused, true },
+		VotesOf:   func(v control.NodeView) control.Votes { return v.Votes },
+	}
+}
+
+// signer simulates the gate of a node that produces no blocks.
+type signer struct {
 	mu   sync.Mutex
-	view control.NodeView
-	gate control.GateView
-
-	arrivals health.Arrivals
+	view control.GateView
 }
 
-func (n *nodeos) View() control.NodeView {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.view
-}
+func (*signer) Changed() <-chan struct{} { return nil }
 
-func (*nodeos) Changed() <-chan struct{}                                        { return nil }
-func (*nodeos) Pause(context.Context) error                                     { return nil }
-func (*nodeos) Resume(context.Context) error                                    { return nil }
-func (*nodeos) Block(context.Context, uint32) (b chain.Block, ok bool, _ error) { return b, false, nil }
-func (*nodeos) Signed(chain.Slot, chain.Slot) (int, bool)                       { return 0, false }
-
-func (n *nodeos) ReadVotes(context.Context) (control.Votes, error) { return n.View().Votes, nil }
-func (n *nodeos) Arrivals() *health.Arrivals                       { return &n.arrivals }
-
-type signer struct{ *nodeos }
-
-func (g signer) Permit(epoch uint64, _, _ chain.Slot) {
+func (g *signer) Permit(epoch uint64, _, _ chain.Slot) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.gate.Permitted = epoch
+	g.view.Permitted = epoch
 }
 
-func (g signer) Close(epoch uint64) control.SignedSlot {
+func (g *signer) Close(epoch uint64) control.SignedSlot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.gate.Closed = max(g.gate.Closed, epoch)
+	g.view.Closed = max(g.view.Closed, epoch)
 	return control.SignedSlot{}
 }
 
-func (signer) Seal(string) {}
+func (*signer) Seal(string) {}
 
 // GaveSignature knows of no signature, since this node produces no blocks.
-func (signer) GaveSignature(chain.Slot) (gave, known bool) { return false, true }
+func (*signer) GaveSignature(chain.Slot) (gave, known bool) { return false, true }
 
-func (g signer) View() control.GateView {
+func (g *signer) View() control.GateView {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.gate
+	return g.view
 }
 
 // machine is one member of a group. The test runs its controllers.
@@ -115,18 +107,32 @@ func mustSet(t *testing.T, g *group, c fsm.Command) error {
 // newMachine returns member id as process incarnation.
 func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 	t.Helper()
-	node := &nodeos{view: control.NodeView{State: "running", Run: 1, Healthy: true, Paused: true, PausedKnown: true}}
-	m := &machine{group: g, node: node, Coordinator: newCoordinator(Config{ID: id, Incarnation: incarnation, Cluster: g, Node: node, Gate: signer{node}, Now: func() time.Time { return testNow }})}
+	node, gate := newNodeos(), &signer{}
+	m := &machine{group: g, node: node}
+	// Tests replace the coordinator's clock, and the manager follows it. NewManager reads it before there is one.
+	now := func() time.Time {
+		if m.Coordinator == nil {
+			return testNow
+		}
+		return m.now()
+	}
 	manager, err := control.NewManager(control.Config{
-		Record: fsm.Member{ID: id, Incarnation: incarnation, EntryVersion: fsm.EntryVersion}, Cluster: g, Node: node, Gate: signer{node},
-		Now: func() time.Time { return m.now() }, MinSlots: fsm.DefaultSlots,
+		Record:  fsm.Member{ID: id, Incarnation: incarnation, EntryVersion: fsm.EntryVersion},
+		Cluster: g, Node: node, Gate: gate,
+		Now: now, MinSlots: fsm.DefaultSlots,
 		Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.manager = &leaseSpy{Manager: manager}
-	m.lease = m.manager
+	m.Coordinator, err = New(Config{
+		ID: id, Incarnation: incarnation, Cluster: g, Lease: m.manager, Node: node, Gate: gate,
+		Updater: newFakeHome(), BeforeStop: func(context.Context) {}, Now: func() time.Time { return testNow },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	return m
 }
 

@@ -15,9 +15,9 @@ func TestAResumedStepRestartsAnOutdatedNode(t *testing.T) {
 		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b")
 		w.now().Assignments[0].Incarnation = incC
 		setOutdated := func(a *memberFixture, outdated bool) {
-			a.node.mu.Lock()
-			defer a.node.mu.Unlock()
-			a.node.view.Outdated = outdated
+			a.node.Lock()
+			defer a.node.Unlock()
+			a.node.Info.Outdated = outdated
 		}
 		a := runMember(t, w, func(a *memberFixture) {
 			a.home.view.Config = "x"

@@ -168,7 +168,7 @@ func runMember(t *testing.T, w *operationFixture, change ...func(*memberFixture)
 	g := newGroup(w.s, w.peers)
 	a := &memberFixture{machine: newMachine(t, g, "b", incB), home: newFakeHome(), done: make(chan struct{})}
 	a.now, a.updater = time.Now, a.home
-	a.node.view.State = "running"
+	a.node.Info.State = "running"
 	g.Before = func(c fsm.Command) error {
 		if r, ok := c.(fsm.ReportOperation); ok {
 			a.mu.Lock()
@@ -223,7 +223,7 @@ func TestMemberRunsRollingSteps(t *testing.T) {
 	}{
 		"a restart":                            {rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), nil, "become ,; prove", ""},
 		"a restart, its process was restarted": {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), nil, "prove", ""},
-		"the same, but its node is down":       {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), func(a *memberFixture) { a.node.view.State = "failed" }, "become ,; prove", ""},
+		"the same, but its node is down":       {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), func(a *memberFixture) { a.node.Info.State = "failed" }, "become ,; prove", ""},
 		"a restart that puts right":            {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
 		"the same, its process was restarted":  {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again).with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
 		"a configuration that is put right":    {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(refused), nil, "become ,c0; prove", ""},
@@ -233,13 +233,13 @@ func TestMemberRunsRollingSteps(t *testing.T) {
 		"a switch, it was made":                {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), runs("v2"), "prove", ""},
 		"a switch, it was not":                 {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), nil, "ready; become v2,; prove", ""},
 		"a switch, half made":                  {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { a.home.view.Tag = "v2" }, "ready; become v2,; prove", ""},
-		"a switch, made, but the node is down": {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { runs("v2")(a); a.node.view.State = "stopped" }, "ready; become v2,; prove", ""},
+		"a switch, made, but the node is down": {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { runs("v2")(a); a.node.Info.State = "stopped" }, "ready; become v2,; prove", ""},
 		"one that is not ready":                {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("ready"), "ready", "not ready for the upgrade: no luck"},
 		"one that does not start":              {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("become v2,"), "ready; become v2,", "no luck"},
 		"one that is not proved":               {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("prove"), "ready; become v2,; prove", "no luck"},
 		"a way back":                           {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), runs("v2"), "become v1,; prove", ""},
 		"a way back from nowhere":              {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), nil, "prove", ""},
-		"a way back with the node down":        {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), func(a *memberFixture) { a.node.view.State = "backoff" }, "become v1,; prove", ""},
+		"a way back with the node down":        {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), func(a *memberFixture) { a.node.Info.State = "backoff" }, "become v1,; prove", ""},
 		"a rollout":                            {rollingAt(fsm.KindRollout, fsm.StepRestart, "b"), nil, "become ,x; prove", ""},
 		"a rollout, it runs it":                {rollingAt(fsm.KindRollout, fsm.StepRestart, "b"), func(a *memberFixture) { a.home.view.Config = "x" }, "prove", ""},
 		"a rollout's way back":                 {rollingAt(fsm.KindRollout, fsm.StepUndo, "b").with(wanted(fsm.Home{Config: "c0"})), nil, "become ,c0; prove", ""},

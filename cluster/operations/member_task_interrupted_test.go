@@ -34,20 +34,20 @@ func TestACanceledRestoreIsRolledBackIfAnEarlierRunMayHaveBegunIt(t *testing.T) 
 }
 
 // setState changes the state of the node. A real one counts a run only when it starts.
-func (n *nodeos) setState(state string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.view.State = state
+func setState(n *nodeos, state string) {
+	n.Lock()
+	defer n.Unlock()
+	n.Info.State = state
 	if state == "starting" {
-		n.view.Run++
+		n.Info.Run++
 	}
 }
 
 // goThrough takes the node through some states, one each second. The first follows after a moment, as the supervisor
 // notices a crash later than a client does.
-func (n *nodeos) goThrough(states ...string) {
+func goThrough(n *nodeos, states ...string) {
 	for i, state := range states {
-		time.AfterFunc(20*time.Millisecond+time.Duration(i)*time.Second, func() { n.setState(state) })
+		time.AfterFunc(20*time.Millisecond+time.Duration(i)*time.Second, func() { setState(n, state) })
 	}
 }
 
@@ -73,7 +73,7 @@ func TestASnapshotThatTheNodeHasLostIsRequestedAgain(t *testing.T) {
 						if call != "snapshot" || len(v.said()) > c.failures {
 							return nil
 						}
-						a.node.goThrough(c.states...)
+						goThrough(a.node, c.states...)
 						return errNoLuck
 					}
 				})
@@ -95,7 +95,7 @@ func TestAnUpgradesSnapshotIsRequestedAgainAfterACrash(t *testing.T) {
 				if calls > 1 {
 					return nil
 				}
-				a.node.goThrough("backoff", "starting", "running")
+				goThrough(a.node, "backoff", "starting", "running")
 				return errNoLuck
 			}
 		})

@@ -647,12 +647,12 @@ func TestASnapshotIsMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, v := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesSnapshot, fsm.StepSnapshot, "b"), func(a *memberFixture, v *fakeVault) {
 			v.block = func(context.Context, string, func(int, string)) error {
-				a.node.mu.Lock()
-				defer a.node.mu.Unlock()
-				if a.node.view.Run++; a.node.view.Run < 4 {
+				a.node.Lock()
+				defer a.node.Unlock()
+				if a.node.Info.Run++; a.node.Info.Run < 4 {
 					return errNoLuck
 				}
-				a.node.view.Run--
+				a.node.Info.Run--
 				return nil
 			}
 		})

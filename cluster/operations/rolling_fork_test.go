@@ -36,9 +36,9 @@ func (a *memberFixture) heard(num uint32, ids ...string) {
 }
 
 func (a *memberFixture) nodeChanges(change func(*control.NodeView)) {
-	a.node.mu.Lock()
-	defer a.node.mu.Unlock()
-	change(&a.node.view)
+	a.node.Lock()
+	defer a.node.Unlock()
+	change(&a.node.Info)
 }
 
 // TestStopBlockIsSetAgain: the order to stop at a block is repeated after each start and each resume, which cancel it.

@@ -117,7 +117,7 @@ func TestANodeThatIsStoppedForMaintenanceIsNotRestoredAutomatically(t *testing.T
 			}
 			return errLost
 		}
-		m.node.view.State = "stopped"
+		m.node.Info.State = "stopped"
 		vault := newFakeVault()
 		vault.dirty = "database dirty flag set"
 		m.backups = vault
