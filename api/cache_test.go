@@ -58,7 +58,7 @@ func TestResponseIsCachedUntilAChange(t *testing.T) {
 		get()
 		want("it is old", 2)
 		w.apply(t, fsm.RaiseAlarm{Name: "test"})
-		if o := get(); o.Index != w.state.Index {
+		if o := get(); o.Index != w.State.Index {
 			t.Error("an entry was applied, and the answer does not show it")
 		}
 		want("an entry", 3)

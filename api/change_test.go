@@ -39,7 +39,7 @@ func TestIdempotencyKeys(t *testing.T) {
 			t.Error("another request was taken for a repeat")
 		}
 	}
-	if m := w.state.Members["b"]; !m.Maintenance {
+	if m := w.State.Members["b"]; !m.Maintenance {
 		t.Error("the last request did not take effect")
 	}
 
@@ -49,8 +49,8 @@ func TestIdempotencyKeys(t *testing.T) {
 	call(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &made, admin...)
 	var e errorResponse
 	if resp := call(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &e,
-		admin...); resp.StatusCode != http.StatusConflict || e.Error.Code != "shown_before" || len(w.state.Tokens) != 4 {
-		t.Errorf("%d %+v, %d tokens", resp.StatusCode, e, len(w.state.Tokens))
+		admin...); resp.StatusCode != http.StatusConflict || e.Error.Code != "shown_before" || len(w.State.Tokens) != 4 {
+		t.Errorf("%d %+v, %d tokens", resp.StatusCode, e, len(w.State.Tokens))
 	}
 	var r1, r2 wire.Removed
 	call(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r1, admin...)
@@ -124,12 +124,12 @@ func TestMemberChangesAndRaftErrors(t *testing.T) {
 	operate, admin := []string{"Authorization", "Bearer " + tokens[wire.Operate]}, []string{"Authorization", "Bearer " + tokens[wire.Admin]}
 	var set wire.MemberSet
 	call(t, srv, http.MethodPatch, "/cluster/members/b", `{"priority":7,"nofailover":true}`, &set, operate...)
-	if set.Member.Priority != 7 || !set.Member.NoFailover || set.Member.Maintenance || set.Member.Suffrage != "voter" || set.Index != w.state.Index {
+	if set.Member.Priority != 7 || !set.Member.NoFailover || set.Member.Maintenance || set.Member.Suffrage != "voter" || set.Index != w.State.Index {
 		t.Errorf("%+v", set)
 	}
 	var e errorResponse
 	if resp := call(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false,"priority":1}`, &e,
-		operate...); resp.StatusCode != http.StatusForbidden || w.state.Members["b"].Priority != 7 {
+		operate...); resp.StatusCode != http.StatusForbidden || w.State.Members["b"].Priority != 7 {
 		t.Errorf("%d %+v", resp.StatusCode, e)
 	}
 	call(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false}`, &set, admin...)
@@ -164,7 +164,7 @@ func TestInviteStoresOnlyAHash(t *testing.T) {
 	s := w.server(t)
 	fingerprint := strings.Repeat("0f", 32)
 	s.cfg.CAs = func() []string { return []string{fingerprint} }
-	for id, m := range w.state.Members {
+	for id, m := range w.State.Members {
 		m.API = "https://" + id + ":9080"
 		w.apply(t, fsm.PutMember{Member: m})
 	}
@@ -181,7 +181,7 @@ func TestInviteStoresOnlyAHash(t *testing.T) {
 	if err != nil || join.Member != "d" || join.APIs[0] != "https://a:9080" || len(join.APIs) != 4 || join.CAs[0] != fingerprint {
 		t.Errorf("%v %+v", err, join)
 	}
-	if n := w.state.Invites[id]; n.Hash != security.HashToken(join.Invite) || n.Member != "d" {
+	if n := w.State.Invites[id]; n.Hash != security.HashToken(join.Invite) || n.Member != "d" {
 		t.Errorf("%+v", n)
 	}
 }
@@ -203,7 +203,7 @@ func TestDrainRefusesChangesButServesReads(t *testing.T) {
 			t.Errorf("%s: %d, want %d", path, got, want)
 		}
 	}
-	if got := status(http.MethodPost, "/cluster/maintenance", `{"on":true}`); got != http.StatusServiceUnavailable || w.state.Cluster.Maintenance {
+	if got := status(http.MethodPost, "/cluster/maintenance", `{"on":true}`); got != http.StatusServiceUnavailable || w.State.Cluster.Maintenance {
 		t.Errorf("a change: %d", got)
 	}
 }

@@ -250,13 +250,13 @@ func TestAlertEvents(t *testing.T) {
 		s := w.server(t)
 		start := time.Now()
 		s.cfg.Now = func() time.Time { return now.Add(time.Since(start)) }
-		state := *w.state
+		state := *w.State
 		state.Lease.Last += 1000
-		holder := w.peers["a"]
+		holder := w.Reports["a"]
 		holder.Report.At = state.Lease.Last.UnixMilli() // or else a lease that long counts as granted by a wrong clock
 		w.change(func(w *world) {
-			w.state = &state
-			w.peers["a"] = holder
+			w.State = &state
+			w.Reports["a"] = holder
 		})
 		stream := subscribe(t, serve(t, s), "/cluster/events")
 		want := func(within time.Duration, codes ...string) {

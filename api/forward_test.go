@@ -22,7 +22,7 @@ func TestReadsAreForwardedToTheLeader(t *testing.T) {
 	}
 	leader := listen(t, leads.server(t))
 	w.leader, w.leading = "b", false
-	b := w.state.Members["b"]
+	b := w.State.Members["b"]
 	b.API = leader.URL
 	w.apply(t, fsm.PutMember{Member: b})
 	s := w.server(t)
@@ -57,7 +57,7 @@ func TestReadsAreForwardedToTheLeader(t *testing.T) {
 func TestAFollowerAlsoSaysThatACanceledOperationStillRuns(t *testing.T) {
 	w := newWorld(t)
 	leader := listen(t, w.server(t))
-	a := w.state.Members["a"]
+	a := w.State.Members["a"]
 	a.API = leader.URL
 	w.apply(t, fsm.PutMember{Member: a})
 	follower := listen(t, w.server(t, func(c *Config) {

@@ -26,13 +26,7 @@ type operator struct {
 
 // Change applies an entry as a member of the cluster would.
 func (w *world) Change(ctx context.Context, c fsm.Command, key string) (uint64, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	next, r := w.state.Apply(fsm.Entry{Index: w.state.Index + 1, At: now.UnixMilli(), By: "a", Actor: cluster.Actor(ctx), Key: key, Command: c})
-	w.state = next
-	close(w.changed)
-	w.changed = make(chan struct{})
-	return r.Index, r.Err
+	return w.Apply(fsm.Entry{At: now.UnixMilli(), By: "a", Actor: cluster.Actor(ctx), Key: key, Command: c})
 }
 
 // HandoffGivingUp accepts only the number of the recorded final block.

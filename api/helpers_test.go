@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/metrics"
@@ -35,10 +37,9 @@ var (
 
 // world is a fake cluster that serves as a Server's Cluster, Control and Operations.
 type world struct {
-	mu         sync.Mutex
-	state      *fsm.State
-	changed    chan struct{}
-	peers      map[string]health.Peer
+	*controltest.Group
+
+	mu         sync.Mutex // guards the fields below
 	leader     string
 	leading    bool
 	led        bool
@@ -61,7 +62,8 @@ type world struct {
 // newWorld returns a healthy cluster: a (local, holder and leader), b, c and the witness w.
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	w := &world{state: fsm.New(), changed: make(chan struct{}), peers: map[string]health.Peer{}, leader: "a", leading: true, reason: "the lease is held"}
+	w := &world{leader: "a", leading: true, reason: "the lease is held"}
+	w.Group = controltest.NewGroup(fsm.New(), map[string]health.Peer{})
 	w.apply(t, fsm.SetCluster{Cluster: fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}})
 	for _, id := range []string{"a", "b", "c", "w"} {
 		m := fsm.Member{ID: id, Incarnation: strings.Repeat(id, 32), API: "http://" + id + ":9080", Raft: id + ":9070",
@@ -76,7 +78,7 @@ func newWorld(t testing.TB) *world {
 			r.Reserve = health.Reserve{Ms: 12, Cause: health.ReserveConstant}
 		}
 		w.apply(t, fsm.PutMember{Member: m})
-		w.peers[id] = health.Peer{Report: r, Seen: now.Add(-300 * time.Millisecond), Alive: true, RTT: time.Millisecond}
+		w.Reports[id] = health.Peer{Report: r, Seen: now.Add(-300 * time.Millisecond), Alive: true, RTT: time.Millisecond}
 		c := control.Candidate{ID: id, Fit: !m.Witness}
 		if m.Witness {
 			c.Reason = "is a witness: it has no node"
@@ -93,31 +95,26 @@ func newWorld(t testing.TB) *world {
 // apply commits a command: it must be accepted.
 func (w *world) apply(t testing.TB, c fsm.Command) uint64 {
 	t.Helper()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	next, r := w.state.Apply(fsm.Entry{Index: w.state.Index + 1, At: now.UnixMilli(), By: "a", Command: c})
-	if r.Err != nil {
-		t.Fatalf("%s: %v", c.Kind(), r.Err)
+	index, err := w.Apply(fsm.Entry{At: now.UnixMilli(), By: "a", Command: c})
+	if err != nil {
+		t.Fatalf("%s: %v", c.Kind(), err)
 	}
-	w.state = next
-	close(w.changed)
-	w.changed = make(chan struct{})
-	return r.Index
+	return index
 }
 
 // change edits the fakes.
 func (w *world) change(f func(w *world)) *world {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f(w)
+	w.Locked(func() { f(w) })
 	return w
 }
 
 // peer edits one member's report.
 func (w *world) peer(id string, f func(p *health.Peer)) {
-	p := w.peers[id]
+	p := w.Reports[id]
 	f(&p)
-	w.peers[id] = p
+	w.Reports[id] = p
 }
 
 // unfit makes a candidate unfit.
@@ -129,19 +126,10 @@ func (w *world) unfit(id, reason string) {
 	}
 }
 
-func (w *world) View() (*fsm.State, <-chan struct{}) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.state, w.changed
-}
-
-func (w *world) Peers() map[string]health.Peer {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	peers := map[string]health.Peer{}
-	for id, p := range w.peers {
-		peers[id] = p
-	}
+// Peers returns a new map each time. The server caches its responses while the map stays the same, and would miss what
+// a test changes in place.
+func (w *world) Peers() (peers map[string]health.Peer) {
+	w.Locked(func() { peers = maps.Clone(w.Reports) })
 	return peers
 }
 
@@ -155,9 +143,6 @@ func (w *world) SlotResults(chain.Slot) string        { return w.marks }
 func (w *world) ProducerOf(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
 
 func (w *world) LeaseDecision() (string, control.LeaseCause) { return w.reason, control.LeaseOther }
-
-// Barrier returns at once, since the world has one state, which is always current.
-func (*world) Barrier(context.Context) error { return nil }
 
 // anyOverlay is the Config.Overlay of a cluster whose nodes accept all lines.
 func anyOverlay(string) error { return nil }

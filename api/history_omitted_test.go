@@ -37,9 +37,9 @@ func TestAListSaysWhatItLeavesOut(t *testing.T) {
 
 func TestAnOlderClusterRefusesOneInvitationTooMany(t *testing.T) {
 	w := newWorld(t)
-	for id, m := range w.state.Members {
+	for id, m := range w.State.Members {
 		m.EntryVersion = 12
-		w.state.Members[id] = m
+		w.State.Members[id] = m
 	}
 	for i := range 64 {
 		id := fmt.Sprint("n", i)

@@ -20,7 +20,7 @@ func TestCSRCannotNameAnotherMembersHost(t *testing.T) {
 			"w": {API: "https://127.0.0.1:9080", Raft: "localhost:9070"},
 		} {
 			m.ID = id
-			w.state.Members[id] = m
+			w.State.Members[id] = m
 		}
 	})
 	for host, refused := range map[string]bool{

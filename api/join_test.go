@@ -112,7 +112,7 @@ func (e *tlsCluster) serve(t *testing.T, dir, id string) {
 		srv.Close()
 	})
 	e.servers[id], e.apis[id] = srv, s
-	e.change(func(w *world) { m := w.state.Members[id]; m.API = srv.URL; w.state.Members[id] = m })
+	e.change(func(w *world) { m := w.State.Members[id]; m.API = srv.URL; w.State.Members[id] = m })
 }
 
 // post sends a request to a member, with from's certificate unless from is nil.

@@ -20,7 +20,7 @@ func TestARequestCarriesTheBlockThatItGivesUp(t *testing.T) {
 		{"/cluster/takeover", `{"give_up_block":35}`, http.StatusOK},
 	} {
 		w := newWorld(t)
-		w.state.Final = chain.Block{Slot: slotNow - 20, Num: 35}
+		w.State.Final = chain.Block{Slot: slotNow - 20, Num: 35}
 		var answer any
 		resp := call(t, listen(t, w.server(t)), http.MethodPost, c.path, c.body, &answer)
 		if resp.StatusCode != c.want {

@@ -21,13 +21,13 @@ func TestMaintenanceWithAnEnd(t *testing.T) {
 		return v, e, status
 	}
 	if v, _, status := set(`{"on":true,"for":"30m"}`); status != 200 || v.Until != "2026-11-21T12:30:00.000Z" ||
-		w.state.Cluster.MaintenanceUntil != now.Add(30*time.Minute).UnixMilli() {
+		w.State.Cluster.MaintenanceUntil != now.Add(30*time.Minute).UnixMilli() {
 		t.Errorf("%d, %+v", status, v)
 	}
-	if v, _, status := set(`{"on":true}`); status != 200 || v.Until != "" || w.state.Cluster.MaintenanceUntil != 0 || !w.state.Cluster.Maintenance {
+	if v, _, status := set(`{"on":true}`); status != 200 || v.Until != "" || w.State.Cluster.MaintenanceUntil != 0 || !w.State.Cluster.Maintenance {
 		t.Errorf("switched on again, without an end: %d, %+v", status, v)
 	}
-	if v, _, status := set(`{"on":true,"member":"b","for":"2d"}`); status != 200 || v.Until != "2026-11-23T12:00:00.000Z" || w.state.Members["b"].Until == 0 {
+	if v, _, status := set(`{"on":true,"member":"b","for":"2d"}`); status != 200 || v.Until != "2026-11-23T12:00:00.000Z" || w.State.Members["b"].Until == 0 {
 		t.Errorf("%d, %+v", status, v)
 	}
 	for _, bad := range []string{`{"on":true,"for":"30"}`, `{"on":true,"for":"1s"}`, `{"on":true,"for":"31d"}`, `{"on":false,"for":"30m"}`} {
@@ -47,7 +47,7 @@ func TestPlannedHandoff(t *testing.T) {
 		t.Fatalf("%d, %+v", resp.StatusCode, started)
 	}
 	want := wire.Plan{ID: id, Action: "handoff", To: "b", When: "safe", Due: "2026-11-21T14:00:00.000Z", Missed: wire.SkipLate,
-		Actor: w.state.Handoffs[id].Actor}
+		Actor: w.State.Handoffs[id].Actor}
 	var one wire.Plan
 	var list []wire.Plan
 	call(t, srv, http.MethodGet, "/cluster/plans/"+id, "", &one)
@@ -66,8 +66,8 @@ func TestPlannedHandoff(t *testing.T) {
 			t.Errorf("%s: %d, %+v", bad, resp.StatusCode, e)
 		}
 	}
-	if status := call(t, srv, http.MethodDelete, "/cluster/plans/"+id, "", nil).StatusCode; status != http.StatusOK || len(w.state.Handoffs) != 0 {
-		t.Errorf("removed: %d, left %v", status, w.state.Handoffs)
+	if status := call(t, srv, http.MethodDelete, "/cluster/plans/"+id, "", nil).StatusCode; status != http.StatusOK || len(w.State.Handoffs) != 0 {
+		t.Errorf("removed: %d, left %v", status, w.State.Handoffs)
 	}
 	if status := call(t, srv, http.MethodGet, "/cluster/plans/"+id, "", nil).StatusCode; status != http.StatusNotFound {
 		t.Errorf("after that: %d", status)

@@ -73,7 +73,7 @@ func TestRecountCorrectsTotalsAlertsAndMetrics(t *testing.T) {
 				t.Errorf("alerts: %v", s.Alerts())
 			}
 			got := ""
-			for _, e := range status.Incidents(w.state.History, now.UnixMilli()) {
+			for _, e := range status.Incidents(w.State.History, now.UnixMilli()) {
 				got += e.Text
 			}
 			if got != tc.incident {

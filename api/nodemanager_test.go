@@ -165,7 +165,7 @@ func TestResumeGivesUpNoFinalBlock(t *testing.T) {
 	for want, head := range map[int]chain.Slot{http.StatusCreated: slotNow, http.StatusConflict: slotNow - 10} {
 		w := newWorld(t)
 		later := now.Add(time.Minute)
-		w.state.Final = chain.Block{Slot: slotNow - 1, Num: 999, ID: strings.Repeat("f", 64)}
+		w.State.Final = chain.Block{Slot: slotNow - 1, Num: 999, ID: strings.Repeat("f", 64)}
 		for _, id := range []string{"a", "b", "c"} {
 			w.peer(id, func(p *health.Peer) {
 				p.Alive = id == "b"
@@ -173,9 +173,9 @@ func TestResumeGivesUpNoFinalBlock(t *testing.T) {
 				p.Report.Head.Slot = head
 			})
 		}
-		group := controltest.NewGroup(w.state, w.Peers())
+		group := controltest.NewGroup(w.State, w.Peers())
 		manager, err := control.NewManager(control.Config{
-			Record: w.state.Members["w"], Cluster: group, Now: func() time.Time { return later }, MinSlots: 4,
+			Record: w.State.Members["w"], Cluster: group, Now: func() time.Time { return later }, MinSlots: 4,
 			Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
 		})
 		if err != nil {
@@ -227,7 +227,7 @@ func TestFailedPauseChangesNothing(t *testing.T) {
 		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.Contains(body, "b has no peers") {
 			t.Errorf("%d %q", status, body)
 		}
-		if m := w.state.Members["a"]; m.Paused || m.Maintenance || w.state.Lease.Holder != "a" {
+		if m := w.State.Members["a"]; m.Paused || m.Maintenance || w.State.Lease.Holder != "a" {
 			t.Errorf("after %s: %+v", name, m)
 		}
 	}
@@ -254,7 +254,7 @@ func TestNodeMaintenanceMovesProductionFirst(t *testing.T) {
 		}
 	}
 	if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/resume"); status != 201 ||
-		body != "resume command submitted\n" || w.state.Members["a"].Maintenance {
+		body != "resume command submitted\n" || w.State.Members["a"].Maintenance {
 		t.Errorf("%d %q", status, body)
 	}
 	p.set("running")
@@ -324,7 +324,7 @@ func TestTheLastFitMemberIsNotExcludedWhileNobodyProduces(t *testing.T) {
 			w := newWorld(t)
 			s := w.server(t)
 			(&process{state: "running"}).attach(s)
-			w.apply(t, fsm.Release{Epoch: 1, Incarnation: w.state.Lease.Incarnation, Signed: slotNow})
+			w.apply(t, fsm.Release{Epoch: 1, Incarnation: w.State.Lease.Incarnation, Signed: slotNow})
 			for _, id := range unfit {
 				w.unfit(id, "is not alive")
 			}
@@ -365,7 +365,7 @@ func TestReloadQueuesARestartOfThisNode(t *testing.T) {
 			t.Errorf("%+v", o)
 		}
 	}
-	if n := len(w.state.RunningOperations()); n != 2 {
+	if n := len(w.State.RunningOperations()); n != 2 {
 		t.Errorf("%d operations run or wait", n)
 	}
 }
@@ -374,7 +374,7 @@ func TestCommandsFailWithoutNodeOrLeader(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	srv := listen(t, s)
-	before := w.state.Index
+	before := w.State.Index
 	call := func(want string) {
 		t.Helper()
 		for _, name := range []string{"maintenance", "reload", "safely_reload", "safely_pause_production", "safely_resume_production"} {
@@ -389,7 +389,7 @@ func TestCommandsFailWithoutNodeOrLeader(t *testing.T) {
 	w.leader, s.cfg.Self = "", "b"
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { t.Error("a handoff"); return 0, nil }
 	call("no leader")
-	if w.state.Index != before {
+	if w.State.Index != before {
 		t.Error("something was changed")
 	}
 }

@@ -224,7 +224,7 @@ func TestContract(t *testing.T) {
 	}
 	s, tokens := authServer(t, w)
 	s.cfg.CAs = func() []string { return []string{strings.Repeat("ab", 32)} }
-	for id, m := range w.state.Members {
+	for id, m := range w.State.Members {
 		m.API = "https://" + id + ":9080"
 		w.apply(t, fsm.PutMember{Member: m})
 	}
@@ -266,15 +266,15 @@ func TestContract(t *testing.T) {
 		{"/cluster/rollout", `{}`},
 	} {
 		call(wire.Operate, http.MethodPost, c.path, c.body, http.StatusAccepted)
-		id := fmt.Sprint(w.state.Operations[len(w.state.Operations)-1].ID)
+		id := fmt.Sprint(w.State.Operations[len(w.State.Operations)-1].ID)
 		call(wire.Read, http.MethodGet, "/cluster/operations/"+id, "", http.StatusOK)
 		if c.path != "/cluster/restart" {
 			call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 			continue
 		}
-		w.apply(t, fsm.StartNextStep{ID: w.state.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
+		w.apply(t, fsm.StartNextStep{ID: w.State.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
 		call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
-		w.apply(t, fsm.ReportOperation{ID: w.state.Operations[len(w.state.Operations)-1].ID, Number: 2, Member: "b",
+		w.apply(t, fsm.ReportOperation{ID: w.State.Operations[len(w.State.Operations)-1].ID, Number: 2, Member: "b",
 			Incarnation: strings.Repeat("b", 32), Ended: true})
 		call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 	}

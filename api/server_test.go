@@ -327,7 +327,7 @@ func TestRaftStatusOfAllMembers(t *testing.T) {
 	frozen := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer frozen.Close()
 	for id, url := range map[string]string{"b": other.URL, "c": broken.URL, "w": frozen.URL} {
-		m := w.state.Members[id]
+		m := w.State.Members[id]
 		m.API = url
 		w.apply(t, fsm.PutMember{Member: m})
 	}
@@ -356,20 +356,20 @@ func TestHealth(t *testing.T) {
 			w.unfit("a", "its node is not fit")
 		}, "live holder leader"},
 		{"behind", func(w *world) { w.peer("a", func(p *health.Peer) { p.Report.Head.Slot -= 3 }) }, "live ready holder leader"},
-		{"standby", func(w *world) { s := *w.state; s.Lease.Holder = "b"; w.state = &s }, "live ready synced standby leader"},
+		{"standby", func(w *world) { s := *w.State; s.Lease.Holder = "b"; w.State = &s }, "live ready synced standby leader"},
 		{"unfit standby", func(w *world) {
-			s := *w.state
+			s := *w.State
 			s.Lease.Holder = "b"
-			w.state = &s
+			w.State = &s
 			w.unfit("a", "is in maintenance")
 		}, "live ready synced leader"},
 		{"electing", func(w *world) { w.leader, w.leading, w.led = "", false, true }, "live ready synced holder"},
-		{"used up", func(w *world) { s := *w.state; s.Lease.Last = slotNow - 2; w.state = &s }, "live ready synced standby leader"},
+		{"used up", func(w *world) { s := *w.State; s.Lease.Last = slotNow - 2; w.State = &s }, "live ready synced standby leader"},
 		{"sealed", func(w *world) {
 			w.peer("a", func(p *health.Peer) { p.Report.Sealed = "doubled" })
 			w.unfit("a", "gate sealed")
 		}, "live ready synced leader"},
-		{"not a member yet", func(w *world) { w.state = fsm.New() }, "live leader"},
+		{"not a member yet", func(w *world) { w.State = fsm.New() }, "live leader"},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {

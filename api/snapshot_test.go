@@ -43,7 +43,7 @@ func TestWitnessFetchesSlotsFromTheHolder(t *testing.T) {
 	srv := listen(t, a)
 
 	w := newWorld(t)
-	m := w.state.Members["a"]
+	m := w.State.Members["a"]
 	m.API = srv.URL
 	w.apply(t, fsm.PutMember{Member: m})
 	s := w.server(t)
@@ -92,7 +92,7 @@ func TestUnknownValuesAreOmitted(t *testing.T) {
 	w.peer("a", func(p *health.Peer) {
 		p.Report.Node, p.Report.Paused, p.Report.Problems = "failed", true, health.ConfigInvalid
 	})
-	w.peers["c"] = health.Peer{}
+	w.Reports["c"] = health.Peer{}
 	s := w.server(t)
 	s.cfg.Local = func() Local { return Local{Node: &LocalNode{State: "failed", Paused: true}} }
 	if hasAlert(s, wire.AlertNotScheduled) || hasAlert(s, wire.AlertHolderPaused) || !s.status.Snapshot().Round().Producers[0].InSchedule {

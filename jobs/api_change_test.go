@@ -10,17 +10,14 @@ import (
 
 func TestAPaymentIsNotForgottenBeforeFinalizing(t *testing.T) {
 	w := newWorld(t)
-	w.set(func() {
-		held := *w.state
+	w.group.Set(func(held *fsm.State) {
 		held.Level = 12
-		held.Members = map[string]fsm.Member{}
-		for id, m := range w.state.Members {
+		for id, m := range held.Members {
 			m.EntryVersion = 12
 			held.Members[id] = m
 		}
 		payment := fsm.JobSpec{ID: "pay", Kind: fsm.JobAction, When: fsm.JobSchedule{After: time.Hour.Milliseconds()}}
 		held.Jobs = map[string]fsm.Job{"pay": {Spec: payment, Revision: 1, Succeeded: time.Now().UnixMilli()}}
-		w.state = &held
 	})
 	c := w.client("admin", "w")
 	_, err := c.RemoveJob(t.Context(), "pay", false)

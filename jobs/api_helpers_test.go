@@ -21,6 +21,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/cluster"
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/security"
@@ -39,12 +40,11 @@ var contract = sync.OnceValues(func() (routers.Router, error) {
 // It is also the network, and checks every response against openapi.yaml.
 type world struct {
 	t       *testing.T
+	group   *controltest.Group
 	members map[string]*member
 	tokens  map[string]string
 
 	mu       sync.Mutex
-	state    *fsm.State
-	changed  chan struct{}
 	reports  int   // committed
 	checkErr error // of an action
 }
@@ -67,7 +67,8 @@ type member struct {
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{
-		t: t, members: map[string]*member{}, tokens: map[string]string{}, state: fsm.New(), changed: make(chan struct{}),
+		t: t, members: map[string]*member{}, tokens: map[string]string{},
+		group: controltest.NewGroup(fsm.New(), nil),
 	}
 	w.apply(fsm.SetCluster{Cluster: fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}})
 	for _, id := range []string{"a", "b", "w"} {
@@ -103,18 +104,20 @@ func (w *world) addToken(name, role string) (id string) {
 func (w *world) propose(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.state.CheckAllCanDecode(c); err != nil {
+	if err := w.state().CheckAllCanDecode(c); err != nil {
 		return 0, err
 	}
-	next, r := w.state.Apply(fsm.Entry{
-		Index: w.state.Index + 1, At: time.Now().UnixMilli(), By: "a", Key: key, Actor: cluster.Actor(ctx), Command: c,
-	})
-	if _, ok := c.(fsm.ReportAttempt); ok && r.Err == nil {
+	entry := fsm.Entry{At: time.Now().UnixMilli(), By: "a", Key: key, Actor: cluster.Actor(ctx), Command: c}
+	index, err := w.group.Apply(entry)
+	if _, ok := c.(fsm.ReportAttempt); ok && err == nil {
 		w.reports++
 	}
-	close(w.changed)
-	w.state, w.changed = next, make(chan struct{})
-	return r.Index, r.Err
+	return index, err
+}
+
+func (w *world) state() *fsm.State {
+	s, _ := w.group.View()
+	return s
 }
 
 func (w *world) apply(c fsm.Command) uint64 {
@@ -132,10 +135,7 @@ func (w *world) set(change func()) {
 	change()
 }
 
-func (w *world) job() (j fsm.Job) {
-	w.set(func() { j = w.state.Jobs["index"] })
-	return j
-}
+func (w *world) job() fsm.Job { return w.state().Jobs["index"] }
 
 // client returns a client with a token. One with a single member is direct.
 func (w *world) client(token string, members ...string) *client.Client {
@@ -155,7 +155,7 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	m := w.members[r.URL.Host]
 	var down, lose bool
 	var before uint64
-	if w.set(func() { down, before = m.down, w.state.Index }); down {
+	if w.set(func() { down, before = m.down, w.state().Index }); down {
 		return nil, errors.New("connection refused")
 	}
 	recorder, served := httptest.NewRecorder(), r.Clone(r.Context())
@@ -165,7 +165,7 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	m.server.ServeHTTP(recorder, served)
 	w.checkContract(r, recorder)
 	w.set(func() {
-		if m.loseNext && w.state.Index > before {
+		if m.loseNext && w.state().Index > before {
 			lose, m.loseNext = true, false
 		}
 	})
@@ -198,10 +198,11 @@ func (w *world) checkContract(r *http.Request, resp *httptest.ResponseRecorder) 
 func (m *member) View() (*fsm.State, <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	state, changed := m.group.View()
 	if m.stale != nil {
-		return m.stale, m.changed
+		return m.stale, changed
 	}
-	return m.state, m.changed
+	return state, changed
 }
 
 func (m *member) Change(ctx context.Context, c fsm.Command, key string) (uint64, error) {

@@ -49,8 +49,8 @@ func TestAddRefuses(t *testing.T) {
 			w := newWorld(t)
 			w.checkErr = tc.check
 			_, err := w.client("admin", tc.member).AddJob(t.Context(), wire.JobRequest{ID: "x", TOML: tc.text})
-			if wantError(t, err, tc.status, tc.code); len(w.state.Jobs) > 0 || errors.Is(err, client.ErrUnknownOutcome) {
-				t.Errorf("%d jobs, %v", len(w.state.Jobs), err)
+			if wantError(t, err, tc.status, tc.code); len(w.state().Jobs) > 0 || errors.Is(err, client.ErrUnknownOutcome) {
+				t.Errorf("%d jobs, %v", len(w.state().Jobs), err)
 			}
 		})
 	}

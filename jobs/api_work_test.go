@@ -94,7 +94,7 @@ func TestReportsAreOrderedAndRecordedOnce(t *testing.T) {
 func TestLateReportIsRefused(t *testing.T) {
 	inRange(t, func(t *testing.T, w *world) {
 		work := w.claim("w1")
-		w.set(func() { w.members["b"].stale = w.state })
+		w.set(func() { w.members["b"].stale = w.state() })
 		w.abandon()
 		for _, member := range []string{"a", "b"} {
 			err := w.report(member, work, 1, wire.WorkReport{Cursor: 10, Final: true})
@@ -115,7 +115,7 @@ func TestGapFailsTheAttempt(t *testing.T) {
 
 func TestLaggingMemberRefusesNothingWrongly(t *testing.T) {
 	inRange(t, func(t *testing.T, w *world) {
-		lag := func() { w.set(func() { w.members["b"].stale = w.state }) }
+		lag := func() { w.set(func() { w.members["b"].stale = w.state() }) }
 		lag()
 		work := w.claim("w1")
 		wantError(t, w.report("b", work, 1, wire.WorkReport{}), http.StatusServiceUnavailable, wire.CodeLagging)

@@ -25,15 +25,13 @@ func (e *echo) execute(_ context.Context, a Attempt) Result {
 
 // holdAt makes the cluster one whose members support only the given entry version.
 func (r *rig) holdAt(version uint32) {
-	r.locked(func() {
-		state := *r.state
+	r.Set(func(state *fsm.State) {
 		state.Level = min(state.Level, version)
 		state.Members = maps.Clone(state.Members)
 		for id, m := range state.Members {
 			m.EntryVersion = version
 			state.Members[id] = m
 		}
-		r.state = &state
 	})
 }
 

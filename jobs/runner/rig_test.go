@@ -28,13 +28,12 @@ func (f executorFunc) Execute(ctx context.Context, a Attempt) Result { return f(
 
 // rig is a runner on the real state machine, with the job "j". The test plays the leader.
 type rig struct {
+	*controltest.Group
 	t    *testing.T
 	cfg  Config
 	stop func()
 
 	mu      sync.Mutex
-	state   *fsm.State
-	changed chan struct{}
 	reports []fsm.ReportAttempt // that took effect
 	cutOff  bool                // the runner's proposals do not arrive
 	lossy   bool                // their answers do not
@@ -45,8 +44,7 @@ func bubble(t *testing.T, change func(*fsm.JobSpec), work executorFunc, test fun
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t, changed: make(chan struct{})}
-		r.state, _ = controltest.World()
+		r := &rig{t: t, Group: controltest.NewGroup(controltest.World())}
 		r.cfg = Config{
 			Member: here.Member, Incarnation: here.Incarnation, Cluster: r, Dir: filepath.Join(dir, "work"),
 			Logs: Logs(filepath.Join(dir, "logs")), Executors: map[fsm.JobKind]Executor{fsm.JobCommand: work},
@@ -68,40 +66,33 @@ func bubble(t *testing.T, change func(*fsm.JobSpec), work executorFunc, test fun
 
 func withRange(s *fsm.JobSpec) { s.Range = fsm.RangeSpec{From: 1, To: 100, Piece: 100, Parallel: 1} }
 
-func (r *rig) View() (*fsm.State, <-chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state, r.changed
-}
-
 func (r *rig) Propose(_ context.Context, c fsm.Command, _ string) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.cutOff {
 		return 0, errLost
 	}
-	if err := r.state.CheckAllCanDecode(c); err != nil {
+	state, _ := r.View()
+	if err := state.CheckAllCanDecode(c); err != nil {
 		return 0, err
 	}
-	err := r.apply(c, time.Now())
+	index, err := r.apply(c, time.Now())
 	if report, ok := c.(fsm.ReportAttempt); ok && err == nil {
 		r.reports = append(r.reports, report)
 	}
 	if r.lossy {
 		return 0, errLost
 	}
-	return r.state.Index, err
+	return index, err
 }
 
-func (r *rig) apply(c fsm.Command, at time.Time) error {
-	entry := fsm.Entry{Index: r.state.Index + 1, At: at.UnixMilli(), By: here.Member, Command: c}
+func (r *rig) apply(c fsm.Command, at time.Time) (uint64, error) {
+	state, _ := r.View()
+	entry := fsm.Entry{Index: state.Index + 1, At: at.UnixMilli(), By: here.Member, Command: c}
 	if _, err := fsm.Encode(entry); err != nil {
 		r.t.Error(err)
 	}
-	next, result := r.state.Apply(entry)
-	close(r.changed)
-	r.state, r.changed = next, make(chan struct{})
-	return result.Err
+	return r.Apply(entry)
 }
 
 func (r *rig) locked(f func()) {
@@ -113,7 +104,7 @@ func (r *rig) locked(f func()) {
 func (r *rig) mustAt(at time.Time, c fsm.Command) {
 	r.t.Helper()
 	var err error
-	r.locked(func() { err = r.apply(c, at) })
+	r.locked(func() { _, err = r.apply(c, at) })
 	must(r.t, err)
 	synctest.Wait()
 }

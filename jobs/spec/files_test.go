@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/fsm"
 )
 
@@ -23,9 +24,9 @@ const settled = 20 * time.Second
 
 // group applies its members' proposals to one state.
 type group struct {
+	*controltest.Group
 	t       *testing.T
 	mu      sync.Mutex
-	state   *fsm.State
 	entries []string // "MEMBER KIND"
 	down    error    // of every proposal
 	noHead  error    // of FirstDue
@@ -44,10 +45,10 @@ type member struct {
 func inGroup(t *testing.T, test func(g *group, a, b *member)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		g := &group{t: t, state: fsm.New()}
+		g := &group{t: t, Group: controltest.NewGroup(fsm.New(), nil)}
 		var members []*member
 		for _, id := range []string{"a", "b"} {
-			g.state.Members[id] = fsm.Member{ID: id, EntryVersion: fsm.EntryVersion}
+			g.State.Members[id] = fsm.Member{ID: id, EntryVersion: fsm.EntryVersion}
 			m := &member{group: g, id: id, confines: true, dir: filepath.Join(t.TempDir(), "jobs.d")}
 			g.must(os.Mkdir(m.dir, 0o700))
 			members = append(members, m)
@@ -85,22 +86,13 @@ func (m *member) start() {
 	m.stop = func() { cancel(); wg.Wait() }
 }
 
-func (g *group) View() (*fsm.State, <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.state, nil
-}
-
 func (m *member) Propose(_ context.Context, cmd fsm.Command, _ string) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.entries = append(m.entries, m.id+" "+cmd.Kind()); m.down != nil {
 		return 0, m.down
 	}
-	var result fsm.Result
-	entry := fsm.Entry{Index: m.state.Index + 1, At: time.Now().UnixMilli(), By: m.id, Command: cmd}
-	m.state, result = m.state.Apply(entry)
-	return result.Index, result.Err
+	return m.Apply(fsm.Entry{At: time.Now().UnixMilli(), By: m.id, Command: cmd})
 }
 
 func (g *group) Write(line []byte) (int, error) {
@@ -352,8 +344,8 @@ func TestAnOlderFileReturnsOnlyWhenTouched(t *testing.T) {
 
 func TestNothingIsOfferedFromAnOutdatedState(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
-		g.locked(func() {
-			g.state.Members["a"] = fsm.Member{ID: "a", Incarnation: "before", EntryVersion: fsm.EntryVersion}
+		g.Set(func(s *fsm.State) {
+			s.Members["a"] = fsm.Member{ID: "a", Incarnation: "before", EntryVersion: fsm.EntryVersion}
 		})
 		a.write("x.toml", every("1m"))
 		g.expect()

@@ -38,10 +38,8 @@ func TestAProgramIsKnownWithoutItsJobsNameAndFolder(t *testing.T) {
 func TestAProgramIsStoredOnceTheUpgradeIsFinalized(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		setVersion := func(v uint32) {
-			g.locked(func() {
-				next := *g.state
-				next.Members = map[string]fsm.Member{"a": {ID: "a", EntryVersion: v}, "b": {ID: "b", EntryVersion: v}}
-				g.state = &next
+			g.Set(func(s *fsm.State) {
+				s.Members = map[string]fsm.Member{"a": {ID: "a", EntryVersion: v}, "b": {ID: "b", EntryVersion: v}}
 			})
 		}
 		setVersion(12)

@@ -40,12 +40,12 @@ func TestOnlyARestartThatTookPlaceCounts(t *testing.T) {
 				if requests == 1 && tc.err != nil {
 					return 0, tc.err
 				}
-				w.state.Index++
-				o := fsm.Operation{ID: w.state.Index, Kind: fsm.KindRestart, Outcome: fsm.Done, Roll: &fsm.Roll{}}
+				w.group.State.Index++
+				o := fsm.Operation{ID: w.group.State.Index, Kind: fsm.KindRestart, Outcome: fsm.Done, Roll: &fsm.Roll{}}
 				if requests == 1 {
 					o.Outcome = tc.outcome
 				}
-				w.state.Operations = append(w.state.Operations, o)
+				w.group.State.Operations = append(w.group.State.Operations, o)
 				return o.ID, nil
 			}
 			w.pass(time.Hour, nil)

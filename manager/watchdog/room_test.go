@@ -39,14 +39,14 @@ func TestLongWorkIsNoGrowth(t *testing.T) {
 		"a snapshot": func(w *world) { w.shoots = true },
 		"a download": func(w *world) {
 			step := fsm.Step{Name: fsm.StepFetch, Assignments: []fsm.Assignment{{Member: "a"}}}
-			w.state.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestore, Outcome: fsm.Running, Steps: []fsm.Step{step}}}
+			w.group.State.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindRestore, Outcome: fsm.Running, Steps: []fsm.Step{step}}}
 		},
 	} {
 		w := newWorld(t, "b", "alice")
 		got := w.write(30, 1<<20)
 		begin(w)
 		got += w.write(300, 1<<29)
-		w.up, w.shoots, w.state.Operations = start, false, nil
+		w.up, w.shoots, w.group.State.Operations = start, false, nil
 		if got += w.write(360, 1<<20); got != 0 {
 			t.Errorf("%s: got a warning for %d minutes, want none", name, got)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/node"
@@ -21,8 +22,7 @@ type world struct {
 	*Watchdog
 	t      *testing.T
 	now    time.Time
-	state  *fsm.State
-	peers  map[string]health.Peer
+	group  *controltest.Group
 	view   node.View
 	up     time.Time
 	spaces []node.Space
@@ -38,16 +38,17 @@ var start = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
 // newWorld has a holder, the schedule's producers, of which alice is ours, and heads that are up to date.
 func newWorld(t *testing.T, holder string, schedule ...string) *world {
-	w := &world{t: t, now: start, up: start.Add(-time.Hour), peers: map[string]health.Peer{}, state: fsm.New()}
-	w.state.Cluster = fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}
-	w.state.Round.Schedule = schedule
-	w.state.Members = map[string]fsm.Member{}
+	w := &world{t: t, now: start, up: start.Add(-time.Hour)}
+	w.group = controltest.NewGroup(fsm.New(), map[string]health.Peer{})
+	w.group.State.Cluster = fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}
+	w.group.State.Round.Schedule = schedule
+	w.group.State.Members = map[string]fsm.Member{}
 	for _, id := range []string{"a", "b", "c"} {
-		w.state.Members[id] = fsm.Member{ID: id}
+		w.group.State.Members[id] = fsm.Member{ID: id}
 	}
-	w.state.Lease = fsm.Lease{Epoch: 1, Holder: holder}
+	w.group.State.Lease = fsm.Lease{Epoch: 1, Holder: holder}
 	w.Watchdog = New(Config{
-		ID: "a", Acts: func() bool { return true }, Node: w, Cluster: clusterOf{w}, Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
+		ID: "a", Acts: func() bool { return true }, Node: w, Cluster: clusterOf{w.group}, Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
 		Handoff: func(_ context.Context, to, when, _ string) (uint64, error) {
 			return 0, w.did("handoff to " + to + " " + when)
 		},
@@ -79,7 +80,7 @@ func (w *world) block(ids ...string) {
 		if id == "a" {
 			w.view.Head, w.view.HeadAt = head, w.now
 		}
-		w.peers[id] = health.Peer{Alive: true, Seen: w.now, Report: health.Report{Node: "running", Fit: true, Head: head}}
+		w.group.Reports[id] = health.Peer{Alive: true, Seen: w.now, Report: health.Report{Node: "running", Fit: true, Head: head}}
 	}
 }
 
@@ -97,14 +98,11 @@ func (w *world) pass(d time.Duration, each func()) {
 	}
 }
 
-type clusterOf struct{ *world }
-
-func (c clusterOf) View() (*fsm.State, <-chan struct{}) { return c.state, nil }
-func (c clusterOf) Peers() map[string]health.Peer       { return c.peers }
+type clusterOf struct{ *controltest.Group }
 
 func (c clusterOf) Candidates() (list []control.Candidate) {
 	for _, id := range []string{"a", "b", "c"} {
-		list = append(list, control.Candidate{ID: id, Fit: c.peers[id].Report.Fit})
+		list = append(list, control.Candidate{ID: id, Fit: c.Reports[id].Report.Fit})
 	}
 	return list
 }
@@ -241,7 +239,7 @@ func TestQuietChain(t *testing.T) {
 func TestBusyNode(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(w *world){
-		"maintenance":        func(w *world) { w.state.Members["a"] = fsm.Member{ID: "a", Maintenance: true} },
+		"maintenance":        func(w *world) { w.group.State.Members["a"] = fsm.Member{ID: "a", Maintenance: true} },
 		"a snapshot":         func(w *world) { w.shoots = true },
 		"down":               func(w *world) { w.up = time.Time{} },
 		"off":                func(w *world) { w.Acts = func() bool { return false } },
@@ -276,7 +274,7 @@ func TestDiskFills(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "a", "alice", "b", "c", "d", "e", "f")
 	w.kept = []string{"snapshots", "versions"}
-	tight := w.peers["b"]
+	tight := w.group.Reports["b"]
 	tight.Report.Watch.Rooms = []health.LowSpace{{Tight: true}}
 	var done []string
 	first := time.Duration(0)
@@ -284,7 +282,7 @@ func TestDiskFills(t *testing.T) {
 	for ; w.now.Sub(start) < 6*24*time.Hour && len(done) < 3; w.now = w.now.Add(time.Minute) {
 		free -= 50 << 20 // 70 GiB a day
 		w.spaces = []node.Space{{Dir: "/data", Size: 1000 << 30, Free: free, Least: 100 << 30}}
-		w.peers["b"] = tight
+		w.group.Reports["b"] = tight
 		w.watchSpace(t.Context())
 		done, w.done = append(done, w.done...), nil
 		if rooms := w.Seen().Rooms; len(rooms) > 0 && first == 0 {
@@ -354,7 +352,7 @@ func TestAWaitingUpgradeDelaysNoRestart(t *testing.T) {
 	t.Parallel()
 	for step, want := range map[string]bool{fsm.StepTrigger: true, fsm.StepHandOver: false} {
 		w := newWorld(t, "b", "alice")
-		w.state.Operations = []fsm.Operation{{
+		w.group.State.Operations = []fsm.Operation{{
 			ID: 1, Kind: fsm.KindUpgrade, Outcome: fsm.Running, Steps: []fsm.Step{{Name: step}},
 			Roll: &fsm.Roll{Upgrade: &fsm.Upgrade{}},
 		}}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/fsm"
 	"roundtable/node"
 	"roundtable/node/finalizer"
@@ -113,8 +114,7 @@ func TestANewMemberDoesNotVoteWithTheOldNodesKey(t *testing.T) {
 
 	r.Cfg.Sandbox, r.Cfg.Node.Args, r.Cfg.Node.Peers = false, old.Cfg.Node.Args, []string{old.Cfg.Node.P2P}
 	r.Template(blsLine + "signature-provider = " + spare + "=KEY:PVT_BLS_z\n")
-	state := &fakeState{}
-	state.set(clusterSays("", ""), false)
+	state := controltest.NewGroup(clusterSays("", ""), nil)
 	r.Up()
 	r.follows(state)
 	await := func(what string, is func() bool) { t.Helper(); kit.AwaitTrue(t, noderig.Patience, what, is) }

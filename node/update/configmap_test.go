@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/operations"
 	"roundtable/node"
 	"roundtable/test/fakes"
@@ -46,8 +47,7 @@ func TestConfigMap(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	api := r.configMapState()
-	state := &fakeState{}
-	state.set(clusterSays("", ""), false)
+	state := controltest.NewGroup(clusterSays("", ""), nil)
 	up := func() {
 		t.Helper()
 		if err := r.OpenHome(); err != nil {
@@ -146,8 +146,7 @@ func TestFromAFileToAConfigMap(t *testing.T) {
 	api.Put(map[string]string{"config.ini": "max-clients = 1\n", "m1.ini": "max-clients = 2\n"})
 	r.home = noderig.Must[*Updater](t)(r.openHome())
 	r.home.pod = api.Pod
-	state := &fakeState{}
-	state.set(clusterSays("", ""), false)
+	state := controltest.NewGroup(clusterSays("", ""), nil)
 	r.followed(state)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/operations"
 	"roundtable/fsm"
 	"roundtable/node"
@@ -74,10 +75,10 @@ func TestAnothersFinalizerKey(t *testing.T) {
 }
 
 // follows runs the updater's Run until the test ends.
-func (r *rig) follows(s *fakeState) { r.followed(s) }
+func (r *rig) follows(s *controltest.Group) { r.followed(s) }
 
 // followed is follows until stop.
-func (r *rig) followed(s *fakeState) (stop func()) {
+func (r *rig) followed(s *controltest.Group) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- r.home.Run(ctx, s) }()
@@ -107,8 +108,7 @@ func TestANodeWithAnothersKeyIsStopped(t *testing.T) {
 	r := newRig(t)
 	r.bls()
 	r.Template(blsLine)
-	state := &fakeState{}
-	state.set(withKey("m1"), false)
+	state := controltest.NewGroup(withKey("m1"), nil)
 	r.Up()
 	r.follows(state)
 	if r.home.Clash(withKey("m1")) {
@@ -117,7 +117,7 @@ func TestANodeWithAnothersKeyIsStopped(t *testing.T) {
 	stopped := func() {
 		t.Helper()
 		s := withKey("m2")
-		state.set(s, false)
+		state.Replace(s)
 		if !r.home.Clash(s) {
 			t.Fatal("the key is not found")
 		}
@@ -134,7 +134,7 @@ func TestANodeWithAnothersKeyIsStopped(t *testing.T) {
 		r.Until(what, func() bool { return r.Supervisor.Status().State == node.StateRunning })
 	}
 	stopped()
-	state.set(withKey("m1"), false)
+	state.Replace(withKey("m1"))
 	runs("the other has it no more")
 	if keys := *r.home.finalizers.Load(); !slices.Equal(keys, []string{blsKey}) {
 		t.Errorf("%q", keys)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/test/kit"
 )
 
@@ -21,7 +22,7 @@ func TestTheFirstStartHasTheOverlay(t *testing.T) {
 	}
 	r.RunNode()
 	r.Until("the start has begun", func() bool { return r.Supervisor.Status().Starts == 1 })
-	r.home.cluster.Store(new(stateView(&fakeState{state: clusterSays(line, "")})))
+	r.home.cluster.Store(new(stateView(controltest.NewGroup(clusterSays(line, ""), nil))))
 	if err := r.Answers(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -237,8 +238,7 @@ func TestTheFirstStartsFoldersAreKnownBeforeIt(t *testing.T) {
 	r.Template("blocks-dir = /template/blocks\nstate-dir = /template/state\nsnapshots-dir = /template/snapshots\n")
 	r.Cfg.Node.Args = []string{"--snapshots-dir", "/argument"}
 	u := noderig.Must[*Updater](t)(r.openHome())
-	state := &fakeState{}
-	state.set(clusterSays("state-dir = /overlay\n", ""), false)
+	state := controltest.NewGroup(clusterSays("state-dir = /overlay\n", ""), nil)
 	u.cluster.Store(new(stateView(state)))
 	noderig.Must[node.Program](t)(u.Program(t.Context()))
 	r.Template("blocks-dir = /pending\n")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/operations"
 	"roundtable/config"
 	"roundtable/node"
@@ -61,8 +62,7 @@ func TestKeysOfARemoteSigner(t *testing.T) {
 	r.Until("started", running)
 	providers(first)
 
-	state := &fakeState{}
-	state.set(clusterSays("", ""), false)
+	state := controltest.NewGroup(clusterSays("", ""), nil)
 	r.follows(state)
 	k.Import("bp", second)
 	v := noderig.Await(t, r.home, "offered", func(v operations.UpdaterView) bool { return v.OfferedConfig != "" })

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"roundtable/chain"
+	"roundtable/cluster/control/controltest"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -20,8 +21,8 @@ func TestANodeWithoutItsRecordIsStoppedDuringAnOperation(t *testing.T) {
 	r.Up()
 	<-r.home.noVoteRecord // a new key
 	r.votes(key)
-	state := &fakeState{}
-	state.set(withKey("m1"), true) // there is no leader
+	state := controltest.NewGroup(withKey("m1"), nil)
+	state.FailBarriers(errNoLeader)
 	r.follows(state)
 
 	r.Changing.Lock()

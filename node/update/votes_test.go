@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/control/controltest"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -185,8 +186,7 @@ func TestANodeWithoutItsVotes(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("has no record of it")
-	state := &fakeState{}
-	state.set(withKey("m1"), false)
+	state := controltest.NewGroup(withKey("m1"), nil)
 	r.follows(state)
 	r.Template(line(noderig.BLSKey("b")))
 	r.Until("another key", func() bool { return r.Supervisor.Status().State == node.StateRunning })
@@ -215,8 +215,7 @@ func TestNodeosFindsNoRecord(t *testing.T) {
 	if err := r.OpenHome(); err != nil {
 		t.Fatal(err)
 	}
-	state := &fakeState{}
-	state.set(withKey("m1"), false)
+	state := controltest.NewGroup(withKey("m1"), nil)
 	r.follows(state)
 	r.RunNode()
 	r.Until("it is stopped", func() bool {

@@ -7,44 +7,16 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/operations"
 	"roundtable/fsm"
 	"roundtable/test/noderig"
 )
 
-// fakeState is a cluster whose state is set by the test.
-type fakeState struct {
-	mu    sync.Mutex
-	state *fsm.State
-	old   bool // View may show an older state
-}
-
-func (f *fakeState) set(s *fsm.State, old bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.state, f.old = s, old
-}
-
-// View returns the state.
-func (f *fakeState) View() (*fsm.State, <-chan struct{}) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.state, nil
-}
-
-// Barrier fails while the state may be old.
-func (f *fakeState) Barrier(context.Context) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.old {
-		return errors.New("no leader")
-	}
-	return nil
-}
+var errNoLeader = errors.New("no leader")
 
 // TestFilesAndStateAreFollowed: a template replaced by an editor, one at another path, an overlay, a refusal.
 func TestFilesAndStateAreFollowed(t *testing.T) {
@@ -57,8 +29,8 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 	}
 	h = noderig.Must[*Updater](t)(r.openHome()) // with the last known overlay
 	first := h.View().Config
-	state := &fakeState{}
-	state.set(clusterSays("", ""), true) // an older state, from before the overlay
+	state := controltest.NewGroup(clusterSays("", ""), nil) // an older state, from before the overlay
+	state.FailBarriers(errNoLeader)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- h.Run(ctx, state) }()
@@ -82,12 +54,13 @@ func TestFilesAndStateAreFollowed(t *testing.T) {
 	if conf := noderig.Must[configuration](t)(h.configOf(second)); conf.Overlay != "max-clients = 4\n" || conf.Template != "agent-name = other\n" {
 		t.Errorf("offered: %+v", conf)
 	}
-	state.set(clusterSays("max-clients = 5\n", ""), false)
+	state.Replace(clusterSays("max-clients = 5\n", ""))
+	state.FailBarriers(nil)
 	third := noderig.Await(t, h, "an overlay", func(v operations.UpdaterView) bool { return offers(v) && v.OfferedConfig != second }).OfferedConfig
 	if conf := noderig.Must[configuration](t)(h.configOf(third)); conf.Overlay != "max-clients = 5\n" {
 		t.Errorf("offered: %+v", conf)
 	}
-	state.set(clusterSays("max-clients = 5\n", third), false)
+	state.Replace(clusterSays("max-clients = 5\n", third))
 
 	next := *r.Cfg
 	next.Node.ConfigTemplate = r.File("elsewhere.ini", "agent-name = third\n")
