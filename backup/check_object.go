@@ -14,10 +14,10 @@ const CheckObjectPrefix = "check/"
 // CheckObjectAbandonedAfter is the age at which a test object may be deleted by anyone: no test takes that long.
 const CheckObjectAbandonedAfter = time.Hour
 
-var namePattern = regexp.MustCompile(`^` + CheckObjectPrefix + `[A-Z2-7]{26,}$`) // the alphabet and length of rand.Text
+var checkObjectPattern = regexp.MustCompile(`^` + CheckObjectPrefix + `[A-Z2-7]{26,}$`) // the alphabet and length of rand.Text
 
 // NewCheckObjectName returns an unused name for a test object.
 func NewCheckObjectName() string { return CheckObjectPrefix + rand.Text() }
 
 // IsCheckObject reports whether a name is one that NewName returns. Anything else below Prefix may be a user's own.
-func IsCheckObject(name string) bool { return namePattern.MatchString(name) }
+func IsCheckObject(name string) bool { return checkObjectPattern.MatchString(name) }

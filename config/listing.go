@@ -44,7 +44,7 @@ func (c *Config) listingValue(f field) string {
 	case f.secret != secretFile && f.secret != secretInURL && f.secret != secretInCommand:
 	case c.isKnownPath(f.key, value), f.secret == secretInURL && relativeName.MatchString(value):
 		return strconv.Quote(value)
-	case f.secret == secretInURL && redact.URL(value) != redact.HiddenInURL:
+	case f.secret == secretInURL && redact.URL(value) != redact.HiddenURL:
 		return strconv.Quote(redact.URL(value))
 	}
 	return notShown

@@ -12,7 +12,7 @@ import (
 )
 
 func (s *Sandbox) profile() standin.Profile {
-	p, _ := standin.Scaled(s.opts.Profile) // checkProfile has validated it
+	p, _ := standin.ScaledProfile(s.opts.Profile) // checkProfile has validated it
 	return p
 }
 
@@ -20,7 +20,7 @@ func (s *Sandbox) checkProfile() error {
 	if s.opts.Profile != "" && (!s.simulated() || s.opts.Baseline != "" || s.opts.Outside) {
 		return errors.New("drill: a profile needs the stand-in, and works with neither the baselines nor attach")
 	}
-	_, err := standin.Scaled(s.opts.Profile)
+	_, err := standin.ScaledProfile(s.opts.Profile)
 	return err
 }
 

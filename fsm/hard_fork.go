@@ -14,9 +14,9 @@ const (
 	HardForkArmBlocks = 600
 	// HardForkRefreshBlocks is the gap between two members' final snapshots before a hard fork: 10 minutes.
 	HardForkRefreshBlocks = 1200
-	// benchTime is how long after a hard fork a node that has missed it gets no lease. Later its head decides, as for
+	// hardForkExclusionTime is how long after a hard fork a node that has missed it gets no lease. Later its head decides, as for
 	// any node, so that a node that can follow the chain is never kept from producing for good.
-	benchTime = 10 * time.Minute
+	hardForkExclusionTime = 10 * time.Minute
 )
 
 // IsHardFork reports whether an operation is a hard fork.
@@ -74,6 +74,6 @@ func ExcludedByHardFork(s *State, id string, now time.Time) bool {
 	if !ok || fork.Current().Name == StepFork { // during that step, the lease has rules of its own
 		return false
 	}
-	recent := fork.Outcome == Running || now.Sub(time.UnixMilli(fork.Ended)) < benchTime
+	recent := fork.Outcome == Running || now.Sub(time.UnixMilli(fork.Ended)) < hardForkExclusionTime
 	return recent && LeftBehindByHardFork(s, fork, id)
 }

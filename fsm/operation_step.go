@@ -18,8 +18,8 @@ type StepTraits struct {
 	PausesOnHolder bool // in a backup operation, it pauses while its member holds the lease
 }
 
-// table has a row for each fsm.Step constant, keyed by value.
-var table = map[string]StepTraits{
+// stepTraits has a row for each fsm.Step constant, keyed by value.
+var stepTraits = map[string]StepTraits{
 	"queued":   {Leader: true, Waits: true},
 	"validate": {Leader: true},
 
@@ -54,7 +54,7 @@ var table = map[string]StepTraits{
 }
 
 // TraitsOfStep returns a step's properties, or the zero value for an unknown step.
-func TraitsOfStep(step string) StepTraits { return table[step] }
+func TraitsOfStep(step string) StepTraits { return stepTraits[step] }
 
 // Applies reports whether the step applies the operation's change to a node.
 func (t StepTraits) Applies() bool { return t.Rolls && !t.Undoes }

@@ -26,7 +26,7 @@ func TestEveryStepHasARow(t *testing.T) {
 		}
 	}
 	slices.Sort(want)
-	if got := slices.Sorted(maps.Keys(table)); !slices.Equal(got, want) {
+	if got := slices.Sorted(maps.Keys(stepTraits)); !slices.Equal(got, want) {
 		t.Errorf("got rows for %q, want %q", got, want)
 	}
 }

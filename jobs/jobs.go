@@ -55,7 +55,7 @@ type Jobs struct {
 func New(cfg Config) *Jobs {
 	c := cfg.Settings()
 	logs := runner.Logs(filepath.Join(c.Manager.Home, "jobs", "logs"))
-	j := &Jobs{cfg: cfg, logs: logs, delays: metrics.NewHistogram(Delays)}
+	j := &Jobs{cfg: cfg, logs: logs, delays: metrics.NewHistogram(StartDelayBuckets)}
 	j.files = spec.NewFiles(spec.Config{
 		Dir: c.Jobs.Dir, Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster,
 		FirstDue: j.firstDue, Unconfined: command.Unconfined, Log: cfg.Log,

@@ -21,7 +21,7 @@ func TestARangeJobIsBehindOnlyIfItShouldHaveRun(t *testing.T) {
 		"beyond its jitter":      {when: daily, jitter: 2 * time.Hour, lag: day + 3*time.Hour, want: true},
 		"without a jitter":       {when: daily, lag: day + time.Hour, want: true},
 	} {
-		s, j := monitorWorld()
+		s, j := healthyCluster()
 		claim := *j
 		claim.Spec.ID = "claim"
 		s.State.Jobs["claim"] = claim

@@ -12,8 +12,8 @@ import (
 	"roundtable/jobs/schedule"
 )
 
-// Delays are the histogram buckets for the time from a run's due time to its start.
-var Delays = []time.Duration{
+// StartDelayBuckets are the histogram buckets for the time from a run's due time to its start.
+var StartDelayBuckets = []time.Duration{
 	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond,
 	500 * time.Millisecond, time.Second, 2500 * time.Millisecond, 10 * time.Second, time.Minute, 5 * time.Minute,
 }

@@ -28,7 +28,7 @@ func (c fakeCluster) Peers() map[string]health.Peer { return c.s.Peers }
 // scrape returns the samples by their names, without the prefix, and their labels' values.
 func scrape(t *testing.T, s *status.Snapshot) map[string]float64 {
 	t.Helper()
-	delays := metrics.NewHistogram(Delays)
+	delays := metrics.NewHistogram(StartDelayBuckets)
 	delays.Observe(20 * time.Millisecond)
 	delays.Observe(200 * time.Millisecond)
 	delays.Observe(time.Hour)
@@ -41,7 +41,7 @@ func scrape(t *testing.T, s *status.Snapshot) map[string]float64 {
 }
 
 func TestMetrics(t *testing.T) {
-	s, j := monitorWorld()
+	s, j := healthyCluster()
 	follow(j, 40)
 	addItems(j, 3, 4)
 	j.Spec.Kind, j.Spec.Needs, j.Failures = fsm.JobWorker, "index", 1
@@ -68,7 +68,7 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestAWorkerCountsDuringALongAttempt(t *testing.T) {
-	s, j := monitorWorld()
+	s, j := healthyCluster()
 	j.Spec.Kind = fsm.JobWorker
 	j.Spec.Needs = "index"
 	runFor(j, 10*time.Minute)

@@ -25,8 +25,8 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 func ago(d time.Duration) int64 { return now.Add(-d).UnixMilli() }
 
-// monitorWorld returns a healthy cluster, and a command job that runs every minute. The job is not in the state yet.
-func monitorWorld() (*status.Snapshot, *fsm.Job) {
+// healthyCluster returns a healthy cluster, and a command job that runs every minute. The job is not in the state yet.
+func healthyCluster() (*status.Snapshot, *fsm.Job) {
 	s := &status.Snapshot{
 		Self: "m1", Leader: "m1", Now: now, Peers: map[string]health.Peer{},
 		State: &fsm.State{Members: map[string]fsm.Member{}, Jobs: map[string]fsm.Job{}},
@@ -274,7 +274,7 @@ func TestRule(t *testing.T) {
 	}
 	untested := AlertRule().Types
 	for _, c := range ruleCases {
-		s, j := monitorWorld()
+		s, j := healthyCluster()
 		c.change(s, j)
 		list := evaluate(newTracker(t), s, j)
 		if c.want == "" && len(list) == 0 {
@@ -301,7 +301,7 @@ func TestRule(t *testing.T) {
 
 // TestAJobThatNeverRanBecomesAWarning: its record has no time to count from, so the alert's own age decides.
 func TestAJobThatNeverRanBecomesAWarning(t *testing.T) {
-	s, _ := monitorWorld()
+	s, _ := healthyCluster()
 	j := &fsm.Job{Spec: fsm.JobSpec{ID: "feed", Kind: fsm.JobWorker, Needs: "index", When: fsm.JobSchedule{After: 1000}}}
 	tracker := newTracker(t)
 	for waited := time.Duration(0); waited <= maxStartDelay; waited += 5 * time.Second {
@@ -314,7 +314,7 @@ func TestAJobThatNeverRanBecomesAWarning(t *testing.T) {
 }
 
 func TestARefusedFileIsNotCalledLost(t *testing.T) {
-	s, j := monitorWorld()
+	s, j := healthyCluster()
 	j.Files = nil
 	s.State.JobHosts = map[string]fsm.JobHost{"m2": {Faults: []fsm.FileFault{{File: "feed.toml", Problem: "why"}}}}
 	list := evaluate(newTracker(t), s, j)

@@ -13,10 +13,10 @@ import (
 // This file exports how late each producer's blocks reach the local node.
 
 var (
-	metricSet metrics.Set
+	latencyMetrics metrics.Set
 
 	// A gauge, because latencies are often negative, and a histogram's sum must not be.
-	metricLatency = metricSet.Gauge("block_latency_seconds",
+	metricLatency = latencyMetrics.Gauge("block_latency_seconds",
 		"How long after its slot's time the first and the last block of a producer's latest window reached this node. "+
 			"Below 0 is normal. If the last block of the producer before you is above 0, your first slots are at risk.",
 		"producer", "block")
@@ -29,7 +29,7 @@ type BlockLatencyCollector struct {
 }
 
 // Describe implements prometheus.Collector.
-func (BlockLatencyCollector) Describe(ch chan<- *prometheus.Desc) { metricSet.Describe(ch) }
+func (BlockLatencyCollector) Describe(ch chan<- *prometheus.Desc) { latencyMetrics.Describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (c BlockLatencyCollector) Collect(ch chan<- prometheus.Metric) {

@@ -14,7 +14,7 @@ func HistoryOf(n nodefiles.HistorySetup) nodefiles.History {
 	l := layoutOf(n.Dirs)
 	c, err := l.Holds()
 	head, _ := readLogHead(l.log()) // an unreadable header leaves the first block unknown
-	return n.Read(nodefiles.BlocksIn{
+	return n.Read(nodefiles.BlockLogInfo{
 		First: cmp.Or(c.First, head.headerFirst), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
 	})
 }

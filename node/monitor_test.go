@@ -119,7 +119,7 @@ func newBench(t *testing.T, change func(*MonitorConfig)) *bench {
 
 func (b *bench) until(what string, cond func(*View) bool) *View {
 	b.t.Helper()
-	return kit.Watch(b.t, 10*time.Second, what, b.View, cond)
+	return kit.AwaitWatched(b.t, 10*time.Second, what, b.View, cond)
 }
 
 func TestVotersAreUnknownUnlessTheNodeAnswers(t *testing.T) {

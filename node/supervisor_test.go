@@ -97,7 +97,7 @@ func (r *rig) until(what string, cond func(Status) bool) Status {
 			r.t.Log(strings.Join(r.pipe.Lines(10), "\n"))
 		}
 	}()
-	return kit.Watch(r.t, 20*time.Second, what, r.Watch, cond)
+	return kit.AwaitWatched(r.t, 20*time.Second, what, r.Watch, cond)
 }
 
 func (r *rig) starts() []string {

@@ -16,8 +16,8 @@ import (
 // executable, so it does not start on a file system that is mounted noexec, as /tmp often is.
 
 const (
-	prefix         = ".roundtable-trial-"
-	abandonedAfter = 24 * time.Hour // far longer than any trial run on an empty chain
+	trialDirPrefix         = ".roundtable-trial-"
+	trialDirAbandonedAfter = 24 * time.Hour // far longer than any trial run on an empty chain
 )
 
 // TrialPlaces returns the usual parent folders for a trial run, best first. home may be empty, or not exist yet.
@@ -46,14 +46,14 @@ func ChooseTrialPlace(places ...string) string {
 // remove the new folder.
 func MakeTrialDir(places ...string) (string, error) {
 	parent := ChooseTrialPlace(places...)
-	for _, dir := range fsutil.Glob(parent, prefix+"*") {
+	for _, dir := range fsutil.Glob(parent, trialDirPrefix+"*") {
 		var s unix.Stat_t
 		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() &&
-			time.Since(time.Unix(s.Mtim.Unix())) > abandonedAfter {
+			time.Since(time.Unix(s.Mtim.Unix())) > trialDirAbandonedAfter {
 			_ = os.RemoveAll(dir)
 		}
 	}
-	dir, err := os.MkdirTemp(parent, prefix)
+	dir, err := os.MkdirTemp(parent, trialDirPrefix)
 	if err != nil {
 		return "", fmt.Errorf("%w; set TMPDIR to a writable folder", err)
 	}

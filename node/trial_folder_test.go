@@ -45,12 +45,12 @@ func TestATrialAvoidsNoexec(t *testing.T) {
 
 func TestOnlyAbandonedTrialsAreRemoved(t *testing.T) {
 	place := kit.Mkdir(t, filepath.Join(t.TempDir(), "disk[1]")) // a name, not a pattern
-	longAgo := time.Now().Add(-2 * abandonedAfter)
-	stays := map[string]bool{prefix + "killed": false, prefix + "running": true, "other": true}
+	longAgo := time.Now().Add(-2 * trialDirAbandonedAfter)
+	stays := map[string]bool{trialDirPrefix + "killed": false, trialDirPrefix + "running": true, "other": true}
 	for name := range stays {
 		dir := filepath.Join(place, name)
 		err := os.Mkdir(dir, 0o700)
-		if err == nil && name != prefix+"running" {
+		if err == nil && name != trialDirPrefix+"running" {
 			err = os.Chtimes(dir, longAgo, longAgo)
 		}
 		if err != nil {

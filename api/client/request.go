@@ -216,7 +216,7 @@ func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
 	var pending []*endpoint
 	var refusal *Response
 	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()
-	race := netutil.AskAtOnce[*endpoint, attempt]{
+	race := netutil.AskRace[*endpoint, attempt]{
 		Members: queue, Delay: r.hedge,
 		Ask: func(ctx context.Context, e *endpoint) attempt { return e.try(ctx, r) },
 		Asking: func(e *endpoint) {

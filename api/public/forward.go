@@ -25,7 +25,7 @@ func (r *relay) sendToMembers(
 	ctx context.Context, q query, members []health.Substitute,
 ) (_ response, done bool, _ error) {
 	var waiting []string // addresses, in the order of asking
-	race := netutil.AskAtOnce[health.Substitute, memberAnswer]{
+	race := netutil.AskRace[health.Substitute, memberAnswer]{
 		Members: members, Delay: q.turnAmong(len(members)),
 		Asking: func(member health.Substitute) { waiting = append(waiting, member.Address) },
 		Ask: func(racing context.Context, member health.Substitute) memberAnswer {

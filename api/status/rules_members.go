@@ -195,7 +195,7 @@ func crashedWithNewBinary(s health.Stability) bool {
 // at that block, and the backup must be newer so that peers can supply the remaining blocks.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
-		fresh := after == 0 || (b.Of.Head > after && s.age(b.Created) < nodefiles.PeersKeep)
+		fresh := after == 0 || (b.Of.Head > after && s.age(b.Created) < nodefiles.PeerLogDuration)
 		if b.State == fsm.BackupDone && fresh && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
 			return "roundtable backup restore latest --member %s --wait"
 		}

@@ -67,9 +67,9 @@ type alarmFunc func(name string, cause fsm.Cause, text string)
 
 type progressFunc func(percent int, text string)
 
-// OpenRunner reads the files left by an earlier process and undoes an unfinished replacement of the node's data. It
+// Open reads the files left by an earlier process and undoes an unfinished replacement of the node's data. It
 // starts nothing. raise adds an alarm to the history without blocking.
-func OpenRunner(
+func Open(
 	n *local.Node, u Updater, raise func(fsm.RaiseAlarm), now func() time.Time, log *slog.Logger,
 ) (*Runner, error) {
 	return open(n, u, raise, log, realSystem(now))

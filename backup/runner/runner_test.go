@@ -365,7 +365,7 @@ func TestVolumes(t *testing.T) {
 func TestExpired(t *testing.T) {
 	c := config.Default()
 	c.Manager.Home = t.TempDir()
-	v := noderig.Must[*Runner](t)(OpenRunner(new(local.Node), fixed{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
+	v := noderig.Must[*Runner](t)(Open(new(local.Node), fixed{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
 	c.Backup.Repositories = map[string]config.Repository{"main": {KeepLast: 1}, "all": {}}
 	var list []fsm.Backup
 	for i, id := range []string{"a", "b", "for a time", "c"} {

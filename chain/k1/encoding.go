@@ -10,7 +10,7 @@ import (
 
 // This file encodes the text forms of keys and signatures, and computes their checksum.
 
-const digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
+const base58Digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 
 // bigIntThreshold is the size above which math/big, which runs in subquadratic time, is worth its allocations.
 const bigIntThreshold = 256
@@ -19,11 +19,11 @@ const bigIntThreshold = 256
 func AppendBase58(dst, b []byte) []byte {
 	const limbDigits, limbBase = 5, 58 * 58 * 58 * 58 * 58
 	for len(b) > 0 && b[0] == 0 {
-		dst = append(dst, digits[0])
+		dst = append(dst, base58Digits[0])
 		b = b[1:]
 	}
 	if len(b) > bigIntThreshold {
-		return appendLong(dst, b)
+		return appendLongBase58(dst, b)
 	}
 	limbs := make([]uint32, 0, 24) // least significant first; enough for a K1 signature
 	for len(b) > 0 {
@@ -45,7 +45,7 @@ func AppendBase58(dst, b []byte) []byte {
 	start := len(dst)
 	for i, limb := range limbs {
 		for n := 0; n < limbDigits && (limb > 0 || i < len(limbs)-1); n++ {
-			dst = append(dst, digits[limb%58])
+			dst = append(dst, base58Digits[limb%58])
 			limb /= 58
 		}
 	}
@@ -53,25 +53,25 @@ func AppendBase58(dst, b []byte) []byte {
 	return dst
 }
 
-// appendLong appends a number without leading zeros.
-func appendLong(dst, b []byte) []byte {
+// appendLongBase58 appends a number without leading zeros.
+func appendLongBase58(dst, b []byte) []byte {
 	const bigDigits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUV"
 	start := len(dst)
 	dst = new(big.Int).SetBytes(b).Append(dst, len(bigDigits))
 	for i := start; i < len(dst); i++ {
-		dst[i] = digits[strings.IndexByte(bigDigits, dst[i])]
+		dst[i] = base58Digits[strings.IndexByte(bigDigits, dst[i])]
 	}
 	return dst
 }
 
 // DecodeBase58 decodes text and reports whether it is valid base58. It takes quadratic time, so callers limit the length.
 func DecodeBase58(text string) ([]byte, bool) {
-	zeros := len(text) - len(strings.TrimLeft(text, digits[:1]))
+	zeros := len(text) - len(strings.TrimLeft(text, base58Digits[:1]))
 	n := new(big.Int)
 	radix := big.NewInt(58)
 	digit := new(big.Int)
 	for i := range len(text) {
-		d := strings.IndexByte(digits, text[i])
+		d := strings.IndexByte(base58Digits, text[i])
 		if d < 0 {
 			return nil, false
 		}

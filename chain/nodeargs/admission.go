@@ -25,8 +25,8 @@ type admissionOption struct {
 	fallback    string // nodeos' default, if the API does not show it
 }
 
-// options is part of the gossip format: only append to it.
-var options = []admissionOption{
+// admissionOptions is part of the gossip format: only append to it.
+var admissionOptions = []admissionOption{
 	{name: "actor-whitelist", path: listsPath, field: "actor_whitelist"},
 	{name: "actor-blacklist", path: listsPath, field: "actor_blacklist"},
 	{name: "contract-whitelist", path: listsPath, field: "contract_whitelist"},
@@ -64,7 +64,7 @@ func AdmissionDigest(settings []Setting, ask func(path string) (AdmissionAnswer,
 			return nil, err
 		}
 	}
-	for _, o := range options {
+	for _, o := range admissionOptions {
 		values := o.configured(settings)
 		if live, shown := answers[o.path][o.field]; shown {
 			values = elements(live)
@@ -106,7 +106,7 @@ func elements(value json.RawMessage) (items []string) {
 
 // AdmissionDifferences names the options in which two digests differ, ignoring any that either digest lacks.
 func AdmissionDifferences(a, b []byte) (names []string) {
-	for i, o := range options {
+	for i, o := range admissionOptions {
 		if from, to := i*hashBytes, (i+1)*hashBytes; to <= min(len(a), len(b)) && !bytes.Equal(a[from:to], b[from:to]) {
 			names = append(names, o.name)
 		}

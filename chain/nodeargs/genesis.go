@@ -13,24 +13,24 @@ import (
 // It never changes the user's file.
 
 const (
-	option   = "genesis-json"
-	copyName = "genesis.decoded.json"
+	genesisOption   = "genesis-json"
+	genesisCopyName = "genesis.decoded.json"
 )
 
 // WithReadableGenesis returns nodeos' arguments with a genesis that nodeos can read. If the file needs decoding, they name a copy
 // in dir. A file that is missing or is not text is left for nodeos to report.
 func WithReadableGenesis(args []string, dir string) ([]string, error) {
 	line := Parse(args)
-	text, differs := decoded(line.Value(option))
+	text, differs := decoded(line.Value(genesisOption))
 	if !differs {
 		return args, nil
 	}
-	copyPath := filepath.Join(dir, copyName)
+	copyPath := filepath.Join(dir, genesisCopyName)
 	if err := os.WriteFile(copyPath, text, 0o600); err != nil {
 		return nil, fmt.Errorf("copy the genesis without its byte order mark: %w", err)
 	}
 	line = line.MapValues(func(name, value string) string {
-		if name == option {
+		if name == genesisOption {
 			return quoteIfNeeded(copyPath)
 		}
 		return value

@@ -18,7 +18,7 @@ func TestNodeosGetsAGenesisThatItCanRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		line := Parse(args)
-		given, err := Path(line.Value(option))
+		given, err := Path(line.Value(genesisOption))
 		if err != nil || line.Value("agent-name") != "a" {
 			t.Fatalf("%s: got %q and %v, want the arguments with another path at most", form, args, err)
 		}

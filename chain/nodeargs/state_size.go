@@ -15,15 +15,15 @@ import (
 // StateSizeOption sets the size, in MiB.
 const StateSizeOption = "chain-state-db-size-mb"
 
-// StateSize describes how a node stores its state.
-type StateSize struct {
+// StateSetup describes how a node stores its state.
+type StateSetup struct {
 	MiB  uint64
 	Mode string // database-map-mode
 }
 
-// StateSizeOf returns the setup configured by a node's settings.
-func StateSizeOf(settings []Setting) StateSize {
-	s := StateSize{MiB: 1024, Mode: "mapped"}
+// StateSetupOf returns the setup configured by a node's settings.
+func StateSetupOf(settings []Setting) StateSetup {
+	s := StateSetup{MiB: 1024, Mode: "mapped"}
 	text, _ := Lookup(settings, StateSizeOption)
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
 		s.MiB = n
@@ -36,7 +36,7 @@ func StateSizeOf(settings []Setting) StateSize {
 
 // Limit returns the largest size that the host allows in this mode, in MiB, or 0 if there is no known limit. root is
 // the file system's root.
-func (s StateSize) Limit(root fs.FS) uint64 {
+func (s StateSetup) Limit(root fs.FS) uint64 {
 	switch host := proc.InstalledMemory(root); {
 	case s.Mode == "locked":
 		return host.RAM >> 20
@@ -47,7 +47,7 @@ func (s StateSize) Limit(root fs.FS) uint64 {
 }
 
 // Check returns an error if the state cannot fit.
-func (s StateSize) Check(root fs.FS) error {
+func (s StateSetup) Check(root fs.FS) error {
 	if limit := s.Limit(root); limit != 0 && s.MiB > limit {
 		return fmt.Errorf("%s = %d does not fit: with database-map-mode = %s, this host's memory allows at most %d",
 			StateSizeOption, s.MiB, s.Mode, limit)

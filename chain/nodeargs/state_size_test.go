@@ -7,16 +7,16 @@ import (
 
 func TestWhichSizesFit(t *testing.T) {
 	for _, c := range []struct {
-		setup      StateSize
+		setup      StateSetup
 		overcommit string
 		fits       bool
 	}{
-		{StateSize{9000, "mapped"}, "0", true},
-		{StateSize{3000, "mapped_private"}, "0", true},
-		{StateSize{3001, "mapped_private"}, "0", false},
-		{StateSize{3001, "mapped_private"}, "1", true},
-		{StateSize{3001, "heap"}, "1", false},
-		{StateSize{2001, "locked"}, "0", false},
+		{StateSetup{9000, "mapped"}, "0", true},
+		{StateSetup{3000, "mapped_private"}, "0", true},
+		{StateSetup{3001, "mapped_private"}, "0", false},
+		{StateSetup{3001, "mapped_private"}, "1", true},
+		{StateSetup{3001, "heap"}, "1", false},
+		{StateSetup{2001, "locked"}, "0", false},
 	} {
 		host := fstest.MapFS{
 			"proc/meminfo":                  {Data: []byte("MemTotal: 2048000 kB\nSwapTotal: 1024000 kB\n")},

@@ -46,15 +46,15 @@ func readSettings(path string) ([]nodeargs.Setting, error) {
 	return nodeargs.ParseINI(string(text))
 }
 
-// BlocksIn describes a block log, including its retained files.
-type BlocksIn struct {
+// BlockLogInfo describes a block log, including its retained files.
+type BlockLogInfo struct {
 	First, Last uint32 // 0: unknown, or there are none
 	Pruned      bool
 	Unknown     bool // it may hold blocks that First and Last do not include
 }
 
 // Read returns the node's history. An unreadable log is treated as incompatible with every snapshot.
-func (n HistorySetup) Read(blocks BlocksIn) History {
+func (n HistorySetup) Read(blocks BlockLogInfo) History {
 	h := History{Fit: unboundedRange}
 	add := func(kind HistoryKinds, fit BlockRange, err error) {
 		switch {
@@ -114,7 +114,7 @@ var errNoBlocks = errors.New("the log has no blocks")
 // mayBeFull reports whether a block log reaches back to block 1 (counting its archive), or might. A log that started
 // from a snapshot need not be preserved, since any other snapshot would give the node an equivalent log. On error it
 // returns true, which preserves the log.
-func (n HistorySetup) mayBeFull(b BlocksIn) bool {
+func (n HistorySetup) mayBeFull(b BlockLogInfo) bool {
 	switch {
 	case b.Pruned:
 		return false

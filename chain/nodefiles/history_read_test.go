@@ -43,20 +43,20 @@ func TestRead(t *testing.T) {
 	log, index := historyLog(11, 60)
 	short, _ := historyLog(20, 50)
 	pruned := le.AppendUint32(append([]byte{0, 0, 1}, log[3:]...), 20)
-	full := BlocksIn{First: 1, Last: 55}
+	full := BlockLogInfo{First: 1, Last: 55}
 	for name, c := range map[string]struct {
 		config string // "": there is no config.ini
 		files  files
-		blocks BlocksIn
+		blocks BlockLogInfo
 		relay  bool
 		want   History
 	}{
 		"a producer":                   {"#", nil, full, false, History{}},
 		"a relay":                      {"#", nil, full, true, History{BlockLog, BlockRange{0, 55}}},
-		"a relay from a snapshot":      {"#", nil, BlocksIn{First: 9, Last: 55}, true, History{}},
-		"a relay with a pruned log":    {"#", nil, BlocksIn{First: 1, Last: 55, Pruned: true}, true, History{}},
-		"a relay with an unknown log":  {"#", nil, BlocksIn{Unknown: true}, true, History{Kinds: BlockLog}},
-		"a short log without an index": {"#", nil, BlocksIn{First: 90, Unknown: true}, true, History{}},
+		"a relay from a snapshot":      {"#", nil, BlockLogInfo{First: 9, Last: 55}, true, History{}},
+		"a relay with a pruned log":    {"#", nil, BlockLogInfo{First: 1, Last: 55, Pruned: true}, true, History{}},
+		"a relay with an unknown log":  {"#", nil, BlockLogInfo{Unknown: true}, true, History{Kinds: BlockLog}},
+		"a short log without an index": {"#", nil, BlockLogInfo{First: 90, Unknown: true}, true, History{}},
 		"a plugin that is off": {
 			"trace-history = true", files{path + ".log": log, slice: traceIndex(5)}, full, false,
 			History{},
@@ -71,11 +71,11 @@ func TestRead(t *testing.T) {
 			History{StateHistory, BlockRange{10, 55}},
 		},
 		"no block log": {
-			ship, files{path + ".log": log}, BlocksIn{}, false,
+			ship, files{path + ".log": log}, BlockLogInfo{}, false,
 			History{StateHistory, BlockRange{10, 60}},
 		},
 		"a block log that begins late": {
-			ship, files{path + ".log": log}, BlocksIn{First: 30, Last: 55}, false,
+			ship, files{path + ".log": log}, BlockLogInfo{First: 30, Last: 55}, false,
 			History{StateHistory, BlockRange{29, 55}},
 		},
 		"a torn log": {
@@ -99,7 +99,7 @@ func TestRead(t *testing.T) {
 			History{StateHistory, BlockRange{0, 0}},
 		},
 		"a relay with an archive": {
-			"blocks-log-stride = 10", files{"blocks/archive/blocks-1-10.log": nil}, BlocksIn{First: 11, Last: 55}, true,
+			"blocks-log-stride = 10", files{"blocks/archive/blocks-1-10.log": nil}, BlockLogInfo{First: 11, Last: 55}, true,
 			History{BlockLog, BlockRange{10, 55}},
 		},
 		"two logs": {

@@ -9,8 +9,8 @@ import (
 
 // The documented recommendation for a pruned block log's length, in time and in blocks.
 const (
-	PeersKeep     = 48 * time.Hour
-	PeerLogBlocks = 345_600
+	PeerLogDuration = 48 * time.Hour
+	PeerLogBlocks   = 345_600
 )
 
 // ExplainPeerLogs says why a node is stuck at an old head, and how to fix it.

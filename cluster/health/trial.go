@@ -15,18 +15,18 @@ func InSchedule(s *fsm.State) bool {
 	return s.Yielded == nil && slices.ContainsFunc(s.Round.Schedule, s.Cluster.Ours)
 }
 
-// SignedInTrial reports whether most blocks of a window are on the chain. A healthy producer often loses the last one or two.
-func SignedInTrial(w fsm.Window) bool { return w.Signed > w.Missed }
+// IsMostlySigned reports whether most blocks of a window are on the chain. A healthy producer often loses the last one or two.
+func IsMostlySigned(w fsm.Window) bool { return w.Signed > w.Missed }
 
-// TrialWindows returns our complete windows that began after since (Unix ms).
-func TrialWindows(s *fsm.State, since int64) []fsm.Window {
+// WindowsSince returns our complete windows that began after since (Unix ms).
+func WindowsSince(s *fsm.State, since int64) []fsm.Window {
 	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
 		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since
 	})
 }
 
-// TrialHolder returns the member whose lease covered all of a window; "" if there is none.
-func TrialHolder(s *fsm.State, w fsm.Window) string {
+// HolderOfWindow returns the member whose lease covered all of a window; "" if there is none.
+func HolderOfWindow(s *fsm.State, w fsm.Window) string {
 	covers := func(l fsm.Lease) bool { return l.First <= w.First && w.First.WindowLast() <= l.Last }
 	if i := slices.IndexFunc(s.Past, covers); i >= 0 {
 		return s.Past[i].Holder
@@ -48,10 +48,10 @@ func TrialInterrupted(s *fsm.State, w fsm.Window) bool {
 // TrialPassed reports whether a member signed a window after since (Unix ms), and afterward neither missed a window nor lost
 // the lease in a failover.
 func TrialPassed(s *fsm.State, id string, since int64) bool {
-	for _, w := range slices.Backward(TrialWindows(s, since)) {
-		if TrialHolder(s, w) == id {
+	for _, w := range slices.Backward(WindowsSince(s, since)) {
+		if HolderOfWindow(s, w) == id {
 			lost := func(f TrialFailover) bool { return f.Lost.Holder == id }
-			return SignedInTrial(w) && !slices.ContainsFunc(TrialFailovers(s, w.First.UnixMilli()), lost)
+			return IsMostlySigned(w) && !slices.ContainsFunc(TrialFailovers(s, w.First.UnixMilli()), lost)
 		}
 	}
 	return false

@@ -46,7 +46,7 @@ func (p *rollPlan) signedBefore(target string) bool {
 		return p.step.Name == fsm.StepHandOver && w.First.UnixMilli() >= p.step.Since
 	})
 	return len(before) < 2 || slices.ContainsFunc(before[len(before)-2:], func(w fsm.Window) bool {
-		return health.SignedInTrial(w) || health.TrialHolder(p.state, w) != target
+		return health.IsMostlySigned(w) || health.HolderOfWindow(p.state, w) != target
 	})
 }
 
@@ -149,11 +149,11 @@ func (p *rollPlan) unchangedFailsToo(spared string) bool {
 
 // windowFault returns a changed member that kept the lease but missed blocks, and describes the fault.
 func (p *rollPlan) windowFault() (id, fault string) {
-	for _, w := range health.TrialWindows(p.state, p.step.Since) {
-		if health.SignedInTrial(w) || health.TrialInterrupted(p.state, w) {
+	for _, w := range health.WindowsSince(p.state, p.step.Since) {
+		if health.IsMostlySigned(w) || health.TrialInterrupted(p.state, w) {
 			continue
 		}
-		if holder := health.TrialHolder(p.state, w); p.isOnTrial(holder) {
+		if holder := health.HolderOfWindow(p.state, w); p.isOnTrial(holder) {
 			return holder, fmt.Sprintf("its node missed %d of %d slots with the change", w.Missed, w.Due)
 		}
 	}

@@ -32,7 +32,7 @@ func askClusterName(ctx context.Context, cl *client.Client) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	race := netutil.AskAtOnce[*client.Client, string]{
+	race := netutil.AskRace[*client.Client, string]{
 		Members: cl.Split(),
 		Ask: func(ctx context.Context, server *client.Client) string {
 			o, _ := server.Overview(ctx) // the change itself will report server errors

@@ -248,7 +248,7 @@ func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *c
 	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
 	defer cancel()
 	others := slices.DeleteFunc(d.cl.Split(), func(c *client.Client) bool { return c.Servers()[0].URL == except.URL })
-	race := netutil.AskAtOnce[*client.Client, *client.Response]{
+	race := netutil.AskRace[*client.Client, *client.Response]{
 		Members: others,
 		Ask: func(ctx context.Context, c *client.Client) *client.Response {
 			resp, _ := c.Do(ctx, http.MethodGet, "/cluster", nil) // nil on failure

@@ -210,7 +210,7 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 // member neither confirms nor denies: a yield is committed, so one member's word proves it.
 func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
 	direct := &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true} // as between members: no proxy
-	race := netutil.AskAtOnce[string, *client.Response]{
+	race := netutil.AskRace[string, *client.Response]{
 		Members: urls,
 		Ask: func(ctx context.Context, url string) *client.Response {
 			cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Transport: direct, Direct: true})

@@ -250,7 +250,7 @@ func (l *lines) String() string {
 // await waits until the output contains text.
 func (l *lines) await(t *testing.T, text string) {
 	t.Helper()
-	kit.Watch(t, 10*time.Second, fmt.Sprintf("%q in the output", text),
+	kit.AwaitWatched(t, 10*time.Second, fmt.Sprintf("%q in the output", text),
 		func() (string, <-chan struct{}) { return l.String(), l.more },
 		func(output string) bool { return strings.Contains(output, text) })
 }

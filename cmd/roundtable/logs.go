@@ -229,7 +229,7 @@ func tryEachServer[T any](ctx context.Context, cl *client.Client, member string,
 		value T
 		err   error
 	}
-	race := netutil.AskAtOnce[*client.Client, answer]{
+	race := netutil.AskRace[*client.Client, answer]{
 		Members: cl.Split(), Delay: wait + nextServerDelay,
 		Ask: func(ctx context.Context, c *client.Client) answer {
 			value, err := send(ctx, c)

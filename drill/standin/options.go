@@ -283,7 +283,7 @@ func (o *options) check() error {
 				return valueError(s.name, s.value)
 			}
 		}
-		if _, err := Scaled(s.value); s.name == "sim-profile" && err != nil {
+		if _, err := ScaledProfile(s.value); s.name == "sim-profile" && err != nil {
 			return err
 		}
 		if s.name == "sim-trx-rate" || s.name == "sim-p2p-loss" {
@@ -363,7 +363,7 @@ func (o *options) duration(name string) time.Duration {
 }
 
 func (o *options) profile() Profile {
-	p, _ := Scaled(o.get("sim-profile")) // validated by check
+	p, _ := ScaledProfile(o.get("sim-profile")) // validated by check
 	return p
 }
 

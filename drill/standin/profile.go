@@ -39,9 +39,9 @@ var (
 // factor.
 const ScaledSnapshotEvery = 2 * time.Minute
 
-// Scaled returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
+// ScaledProfile returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
 // Block is unchanged, since a sandbox has proportionally fewer blocks to replay.
-func Scaled(name string) (Profile, error) {
+func ScaledProfile(name string) (Profile, error) {
 	p, ok := map[string]Profile{"": {}, "mainnet": Mainnet, "bad-day": BadDay}[name]
 	if !ok {
 		return p, fmt.Errorf("there is no profile %q: choose mainnet or bad-day", name)

@@ -256,7 +256,7 @@ func (c *Client) connectionProblem(ctx context.Context, name string, err error) 
 		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
 	case strings.HasPrefix(err.Error(), "failed to parse Location header"): // it quotes the target with its secrets
 		return NewProblem(ErrSource, "use the final URL", "%s redirects to a malformed URL", name)
-	case name == redact.HiddenInURL: // what was parsed as the host and port may be part of a credential
+	case name == redact.HiddenURL: // what was parsed as the host and port may be part of a credential
 		return NewProblem(ErrConnection,
 			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",
 			"the download failed: %s", withoutAddresses(err))

@@ -24,17 +24,17 @@ const (
 // failures, unless log is nil.
 func RetryingListener(l net.Listener, log *slog.Logger) net.Listener {
 	open, stop := context.WithCancel(context.Background())
-	return &listener{Listener: l, log: log, open: open, stop: stop}
+	return &retryingListener{Listener: l, log: log, open: open, stop: stop}
 }
 
-type listener struct {
+type retryingListener struct {
 	net.Listener
 	log  *slog.Logger
 	open context.Context
 	stop context.CancelFunc
 }
 
-func (l *listener) Accept() (net.Conn, error) {
+func (l *retryingListener) Accept() (net.Conn, error) {
 	for failures := 0; ; failures++ {
 		conn, err := l.Listener.Accept()
 		if err == nil || errors.Is(err, net.ErrClosed) || l.open.Err() != nil {
@@ -49,7 +49,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *listener) Close() error {
+func (l *retryingListener) Close() error {
 	l.stop()
 	return l.Listener.Close()
 }

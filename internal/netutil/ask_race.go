@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// AskAtOnce asks members in their order, but does not wait for a slow one: its request stays open while the next is asked.
-type AskAtOnce[M, A any] struct {
+// AskRace asks members in their order, but does not wait for a slow one: its request stays open while the next is asked.
+type AskRace[M, A any] struct {
 	Members []M
 	// Delay is how long a member has before the next is asked too. With 0, all are asked at once.
 	Delay time.Duration
@@ -22,7 +22,7 @@ type AskAtOnce[M, A any] struct {
 
 // Answers yields the answers as they arrive, until all members have answered or ctx ends. If the loop goes on after an
 // answer, the next member is asked at once. Leaving the loop cancels the open requests, and does not wait for them.
-func (r AskAtOnce[M, A]) Answers(ctx context.Context) iter.Seq[A] {
+func (r AskRace[M, A]) Answers(ctx context.Context) iter.Seq[A] {
 	return func(yield func(A) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -53,7 +53,7 @@ func (r AskAtOnce[M, A]) Answers(ctx context.Context) iter.Seq[A] {
 	}
 }
 
-func (r AskAtOnce[M, A]) start(ctx context.Context, member M, answers chan<- A) {
+func (r AskRace[M, A]) start(ctx context.Context, member M, answers chan<- A) {
 	if r.Asking != nil {
 		r.Asking(member)
 	}

@@ -73,7 +73,7 @@ func TestRace(t *testing.T) {
 				}
 				began := time.Now()
 				var got []time.Duration
-				race := AskAtOnce[time.Duration, bool]{Members: c.members, Delay: c.delay, Ask: answer}
+				race := AskRace[time.Duration, bool]{Members: c.members, Delay: c.delay, Ask: answer}
 				for answered := range race.Answers(ctx) {
 					if answered {
 						got = append(got, time.Since(began))

@@ -7,8 +7,8 @@ import (
 
 // This file makes URLs safe to print. For object stores, use store.Mask, which keeps harmless parameters.
 
-// HiddenInURL replaces a URL of which no part is safe to print.
-const HiddenInURL = "***"
+// HiddenURL replaces a URL of which no part is safe to print.
+const HiddenURL = "***"
 
 // URL returns the scheme, host and path of a well-formed URL, and Hidden for anything else, any part of which could be
 // secret. An @ after the host counts as malformed, since the apparent host may be the start of a login. A path
@@ -16,14 +16,14 @@ const HiddenInURL = "***"
 func URL(s string) string {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme == "" || u.Opaque != "" {
-		return HiddenInURL
+		return HiddenURL
 	}
 	local := u.Host == "" && (u.Scheme == "file" || u.Scheme == "unix")
 	switch {
 	case !local && (u.Host == "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")):
-		return HiddenInURL
+		return HiddenURL
 	case strings.Contains(u.Path, "="):
-		return u.Scheme + "://" + u.Host + "/" + HiddenInURL
+		return u.Scheme + "://" + u.Host + "/" + HiddenURL
 	}
 	return URLLabel(s)
 }
@@ -32,7 +32,7 @@ func URL(s string) string {
 // downloads, so it must never change for a valid URL. Use Mask in errors.
 func URLLabel(s string) string {
 	if u, err := url.Parse(s); strings.Contains(s, "@") && (err != nil || u.Opaque != "") {
-		return HiddenInURL // it is unclear where the password ends
+		return HiddenURL // it is unclear where the password ends
 	}
 	if i := strings.IndexAny(s, "?#"); i >= 0 {
 		s = s[:i]
@@ -51,8 +51,8 @@ func URLLabel(s string) string {
 
 // URLHost returns only the host of a chain API's URL, since its path may hold a key.
 func URLHost(s string) string {
-	if u, err := url.Parse(s); err == nil && URL(s) != HiddenInURL {
+	if u, err := url.Parse(s); err == nil && URL(s) != HiddenURL {
 		return u.Host
 	}
-	return HiddenInURL
+	return HiddenURL
 }

@@ -9,8 +9,8 @@ import (
 
 // This file remembers which tokens a server has seen recently.
 
-// retention is long enough to cover a token that only a weekly script uses.
-const retention = 8 * 24 * time.Hour
+// tokenUseRetention is long enough to cover a token that only a weekly script uses.
+const tokenUseRetention = 8 * 24 * time.Hour
 
 // TokenUses is safe for concurrent use. Its zero value is empty.
 type TokenUses struct {
@@ -32,6 +32,6 @@ func (l *TokenUses) Note(id string, now time.Time) {
 func (l *TokenUses) Recent(now time.Time) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.used, func(_ string, at time.Time) bool { return now.Sub(at) > retention })
+	maps.DeleteFunc(l.used, func(_ string, at time.Time) bool { return now.Sub(at) > tokenUseRetention })
 	return slices.Sorted(maps.Keys(l.used))
 }

@@ -61,7 +61,7 @@ func (l headSample) isStranded() bool {
 		return false
 	}
 	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
-	return (age > old && l.pruned) || age > nodefiles.PeersKeep/2
+	return (age > old && l.pruned) || age > nodefiles.PeerLogDuration/2
 }
 
 // prunedByAll reports whether the other members' block logs all begin after the given block.

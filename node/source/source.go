@@ -77,7 +77,7 @@ func (s Source) String() string {
 	case s.url != nil:
 		return redact.URL(s.url.String())
 	case redact.CheckPath(s.path) != nil:
-		return redact.HiddenInURL
+		return redact.HiddenURL
 	}
 	return s.path
 }

@@ -131,7 +131,7 @@ func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home,
 type builtFiles struct {
 	node.Built
 	logging    []byte
-	state      nodeargs.StateSize
+	state      nodeargs.StateSetup
 	sizeSource string
 }
 

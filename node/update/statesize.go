@@ -35,6 +35,6 @@ func (c configuration) sizeSource(v version) string {
 	return cmp.Or(c.from, "node.config_template")
 }
 
-func stateOf(ini []byte, args []string) nodeargs.StateSize {
-	return nodeargs.StateSizeOf(settingsOf(ini, args))
+func stateOf(ini []byte, args []string) nodeargs.StateSetup {
+	return nodeargs.StateSetupOf(settingsOf(ini, args))
 }

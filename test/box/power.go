@@ -26,7 +26,7 @@ type Power struct {
 func NewPower(b *Box) *Power {
 	b.T.Helper()
 	p := &Power{box: b, disks: map[string]*fakes.Disk{}}
-	if err := fakes.CheckDisks(); err != nil {
+	if err := fakes.CheckDiskSupport(); err != nil {
 		b.T.Logf("power cuts keep the page cache: %v", err)
 		return p
 	}

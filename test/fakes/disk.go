@@ -14,7 +14,7 @@ import (
 // This file gives a folder a file system of its own, whose power a test can cut. Unlike a killed process, a cut
 // loses the page cache: only what was synced is sure to be there afterwards. It needs root and loop devices.
 
-const size = 16 << 30 // the image is sparse
+const diskSize = 16 << 30 // the image is sparse
 
 // With noauto_da_alloc, ext4 does not rescue a file that was renamed without a sync; nor do other file systems.
 // Barriers would only flush the image, whose own cache is never lost.
@@ -28,8 +28,8 @@ type Disk struct {
 	device uint64 // the number of the loop device that is mounted
 }
 
-// CheckDisks returns the reason why this process cannot have disks, or nil.
-func CheckDisks() error {
+// CheckDiskSupport returns the reason why this process cannot have disks, or nil.
+func CheckDiskSupport() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount disks")
 	}
@@ -59,7 +59,7 @@ func MountDisk(t testing.TB, dir string) *Disk {
 	d.dir, err = filepath.EvalSymlinks(dir)
 	d.must(err)
 	d.must(os.WriteFile(d.image, nil, 0o600))
-	d.must(os.Truncate(d.image, size))
+	d.must(os.Truncate(d.image, diskSize))
 	d.run("mkfs.ext4", "-q", "-m0", "-N65536", "-Jsize=8", "-Elazy_itable_init,lazy_journal_init", d.image)
 
 	saved := d.dir + ".saved"
@@ -121,7 +121,7 @@ func (d *Disk) openRoot() *os.File {
 
 func (d *Disk) mount() {
 	d.t.Helper()
-	loop, err := attach(d.image)
+	loop, err := attachLoop(d.image)
 	d.must(err)
 	defer loop.Close()
 	var stat unix.Stat_t

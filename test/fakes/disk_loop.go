@@ -12,8 +12,8 @@ const loopControl = "/dev/loop-control"
 
 func loopPath(number int) string { return fmt.Sprint("/dev/loop", number) }
 
-// attach returns a new loop device for an image. The kernel frees it once it is neither open nor mounted.
-func attach(image string) (*os.File, error) {
+// attachLoop returns a new loop device for an image. The kernel frees it once it is neither open nor mounted.
+func attachLoop(image string) (*os.File, error) {
 	backing, err := os.OpenFile(image, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err

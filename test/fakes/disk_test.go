@@ -10,7 +10,7 @@ import (
 )
 
 func TestACutLosesWhatWasNotSynced(t *testing.T) {
-	if err := CheckDisks(); err != nil {
+	if err := CheckDiskSupport(); err != nil {
 		t.Skip(err)
 	}
 	dir := kit.Mkdir(t, t.TempDir(), "home")

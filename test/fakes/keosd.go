@@ -171,7 +171,7 @@ func (s *Keosd) answer(path string, body []byte) (status int, answer any) {
 	switch path {
 	case "/v1/wallet/get_public_keys":
 		if text := strings.TrimSpace(string(body)); text != "" && text != "{}" {
-			return failure(400, "Invalid Request", 3200006, "invalid_http_request", "invalid http request", "no parameter should be given")
+			return walletFailure(400, "Invalid Request", 3200006, "invalid_http_request", "invalid http request", "no parameter should be given")
 		}
 		s.checkTimeout()
 		return s.publicKeys()
@@ -179,7 +179,7 @@ func (s *Keosd) answer(path string, body []byte) (status int, answer any) {
 		s.checkTimeout()
 		return s.signDigest(body)
 	}
-	return failure(404, "Not Found", 0, "exception", "unspecified", "Unknown Endpoint")
+	return walletFailure(404, "Not Found", 0, "exception", "unspecified", "Unknown Endpoint")
 }
 
 // checkTimeout locks every wallet if the last request is too long ago, and begins the time anew.
@@ -194,7 +194,7 @@ func (s *Keosd) checkTimeout() {
 
 func (s *Keosd) publicKeys() (int, any) {
 	if len(s.wallets) == 0 {
-		return failure(500, internal, 3120006, "wallet_not_available_exception", "No available wallet", "You don't have any wallet!")
+		return walletFailure(500, walletInternalError, 3120006, "wallet_not_available_exception", "No available wallet", "You don't have any wallet!")
 	}
 	keys, locked := []string{}, true
 	for _, w := range s.wallets {
@@ -208,7 +208,7 @@ func (s *Keosd) publicKeys() (int, any) {
 		}
 	}
 	if locked {
-		return failure(500, internal, 3120003, "wallet_locked_exception", "Locked wallet", "You don't have any unlocked wallet!")
+		return walletFailure(500, walletInternalError, 3120003, "wallet_locked_exception", "Locked wallet", "You don't have any unlocked wallet!")
 	}
 	slices.Sort(keys)
 	return 200, keys
@@ -217,12 +217,12 @@ func (s *Keosd) publicKeys() (int, any) {
 func (s *Keosd) signDigest(body []byte) (int, any) {
 	var in []string
 	if err := json.Unmarshal(body, &in); err != nil || len(in) != 2 {
-		return failure(400, "Invalid Request", 3200006, "invalid_http_request", "invalid http request", "Missing valid input from POST body")
+		return walletFailure(400, "Invalid Request", 3200006, "invalid_http_request", "invalid http request", "Missing valid input from POST body")
 	}
 	digest, err := hex.DecodeString(in[0])
 	key, wrong := k1.ParsePublic(in[1])
 	if err != nil || len(digest) != 32 || wrong != nil {
-		return failure(500, internal, 10, "assert_exception", "Assert Exception", "invalid digest or key")
+		return walletFailure(500, walletInternalError, 10, "assert_exception", "Assert Exception", "invalid digest or key")
 	}
 	for _, w := range s.wallets {
 		if private := w.keys[key]; private != nil && !w.locked {
@@ -230,13 +230,13 @@ func (s *Keosd) signDigest(body []byte) (int, any) {
 			return 201, private.Sign([32]byte(digest)).String()
 		}
 	}
-	return failure(500, internal, 3120004, "wallet_missing_pub_key_exception", "Missing public key", "Public key not found in unlocked wallets "+in[1])
+	return walletFailure(500, walletInternalError, 3120004, "wallet_missing_pub_key_exception", "Missing public key", "Public key not found in unlocked wallets "+in[1])
 }
 
-const internal = "Internal Service Error"
+const walletInternalError = "Internal Service Error"
 
-// failure is an error as http_plugin writes it.
-func failure(status int, message string, code int, name, what, detail string) (int, any) {
+// walletFailure is an error as http_plugin writes it.
+func walletFailure(status int, message string, code int, name, what, detail string) (int, any) {
 	return status, map[string]any{"code": status, "message": message, "error": map[string]any{"code": code, "name": name, "what": what, "details": []any{
 		map[string]any{"message": detail, "file": "wallet_manager.cpp", "line_number": 1, "method": "call"},
 	}}}

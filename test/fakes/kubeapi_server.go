@@ -31,12 +31,12 @@ type KubeAPI struct {
 	version int
 	oldest  int // of the versions that can be watched from
 	data    map[string]string
-	events  []event
+	events  []kubeEvent
 	changed chan struct{}
 	asked   []string
 }
 
-type event struct {
+type kubeEvent struct {
 	version int
 	kind    string
 	data    map[string]string
@@ -98,7 +98,7 @@ func (s *KubeAPI) Put(data map[string]string) {
 		}
 		s.version++
 		s.data = data
-		s.events = append(s.events, event{s.version, kind, of})
+		s.events = append(s.events, kubeEvent{s.version, kind, of})
 	})
 }
 
@@ -122,7 +122,7 @@ func (s *KubeAPI) change(f func()) {
 	s.changed = make(chan struct{})
 }
 
-func object(version int, data map[string]string) map[string]any {
+func kubeObject(version int, data map[string]string) map[string]any {
 	return map[string]any{"metadata": map[string]any{"name": "nodeos", "namespace": "prod", "resourceVersion": strconv.Itoa(version)}, "data": data}
 }
 
@@ -153,7 +153,7 @@ func (s *KubeAPI) answer(w http.ResponseWriter, r *http.Request) {
 	default:
 		items := []any{}
 		if data != nil && q.Get("fieldSelector") == "metadata.name=nodeos" {
-			items = append(items, object(version, data))
+			items = append(items, kubeObject(version, data))
 		}
 		_ = answer.Encode(map[string]any{"metadata": map[string]any{"resourceVersion": strconv.Itoa(version)}, "items": items})
 	}
@@ -171,7 +171,7 @@ func (s *KubeAPI) watch(w http.ResponseWriter, r *http.Request, answer *json.Enc
 	for {
 		s.mu.Lock()
 		changed, gone := s.changed, from < s.oldest
-		var news []event
+		var news []kubeEvent
 		for _, e := range s.events {
 			if e.version > from {
 				news = append(news, e)
@@ -184,9 +184,9 @@ func (s *KubeAPI) watch(w http.ResponseWriter, r *http.Request, answer *json.Enc
 			return
 		}
 		for _, e := range news {
-			_ = answer.Encode(map[string]any{"type": e.kind, "object": object(e.version, e.data)})
+			_ = answer.Encode(map[string]any{"type": e.kind, "object": kubeObject(e.version, e.data)})
 		}
-		_ = answer.Encode(map[string]any{"type": "BOOKMARK", "object": object(from, nil)})
+		_ = answer.Encode(map[string]any{"type": "BOOKMARK", "object": kubeObject(from, nil)})
 		if flush.Flush() != nil {
 			return
 		}

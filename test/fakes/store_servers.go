@@ -72,7 +72,7 @@ func S3In(t testing.TB, dir string, users ...S3User) *StoreServer {
 
 func s3(t testing.TB, dir string, more []string, users ...S3User) *StoreServer {
 	t.Helper()
-	s := &StoreServer{path: ServerPath(t, "versitygw"), Dir: dir}
+	s := &StoreServer{path: ServerProgram(t, "versitygw"), Dir: dir}
 	iam := t.TempDir()
 	accounts := map[string]any{}
 	for i, u := range users {
@@ -99,7 +99,7 @@ func s3(t testing.TB, dir string, more []string, users ...S3User) *StoreServer {
 // GCS starts a server with one empty bucket until the test ends.
 func GCS(t testing.TB, bucket string) *StoreServer {
 	t.Helper()
-	s := &StoreServer{path: ServerPath(t, "fake-gcs-server"), Dir: t.TempDir()}
+	s := &StoreServer{path: ServerProgram(t, "fake-gcs-server"), Dir: t.TempDir()}
 	if err := os.Mkdir(filepath.Join(s.Dir, bucket), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -180,8 +180,8 @@ func attributes(dir string) bool {
 	return unix.Setxattr(dir, "user.roundtable", []byte("1"), 0) == nil && unix.Removexattr(dir, "user.roundtable") == nil
 }
 
-// ServerPath returns a server's program, installed by `make NAME` if necessary. The test is skipped with -short, and without a network unless CI=true.
-func ServerPath(t testing.TB, name string) string {
+// ServerProgram returns a server's program, installed by `make NAME` if necessary. The test is skipped with -short, and without a network unless CI=true.
+func ServerProgram(t testing.TB, name string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a real server")
@@ -201,7 +201,7 @@ func ServerPath(t testing.TB, name string) string {
 // does not run beside the clusters of other tests.
 func InstallS3() {
 	if !testing.Short() {
-		_, _ = install("versitygw") // ServerPath reports the error, to the tests that need the server
+		_, _ = install("versitygw") // ServerProgram reports the error, to the tests that need the server
 	}
 }
 

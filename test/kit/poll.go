@@ -54,9 +54,9 @@ func AwaitTrue(t PollTB, limit time.Duration, what string, cond func() bool) {
 	Await(t, limit, what, func() error { return asError(cond()) })
 }
 
-// Watch is Value for a source that announces its changes: watch returns the state, and a channel that is closed or
+// AwaitWatched is Value for a source that announces its changes: watch returns the state, and a channel that is closed or
 // receives when the state changes.
-func Watch[T any](t PollTB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
+func AwaitWatched[T any](t PollTB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
 	t.Helper()
 	timer := time.NewTimer(limit)
 	defer timer.Stop()

@@ -29,7 +29,7 @@ var waits = map[string]func(t PollTB, seconds func() int, want int){
 	},
 	"Equal": func(t PollTB, seconds func() int, want int) { AwaitEqual(t, 5*time.Second, "the clock", seconds, want) },
 	"Watch": func(t PollTB, seconds func() int, want int) {
-		Watch(t, 5*time.Second, "the clock", func() (int, <-chan struct{}) {
+		AwaitWatched(t, 5*time.Second, "the clock", func() (int, <-chan struct{}) {
 			changed := make(chan struct{})
 			time.AfterFunc(time.Second, func() { close(changed) })
 			return seconds(), changed

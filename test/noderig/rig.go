@@ -242,13 +242,13 @@ const Patience = 2 * time.Minute
 // Until waits for a condition of the node's process.
 func (r *Rig) Until(what string, is func() bool) {
 	r.T.Helper()
-	kit.Watch(r.T, Patience, what, r.Supervisor.Watch, func(node.Status) bool { return is() })
+	kit.AwaitWatched(r.T, Patience, what, r.Supervisor.Watch, func(node.Status) bool { return is() })
 }
 
 // Await waits for a condition of a node's version and configuration.
 func Await(t *testing.T, h operations.NodeUpdater, what string, is func(v operations.UpdaterView) bool) operations.UpdaterView {
 	t.Helper()
-	return kit.Watch(t, Patience, what, func() (operations.UpdaterView, <-chan struct{}) {
+	return kit.AwaitWatched(t, Patience, what, func() (operations.UpdaterView, <-chan struct{}) {
 		changed := h.Changed() // first, so that no change is lost
 		return h.View(), changed
 	}, is)

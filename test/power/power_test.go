@@ -31,7 +31,7 @@ func TestRandomPowerCuts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	if err := fakes.CheckDisks(); err != nil {
+	if err := fakes.CheckDiskSupport(); err != nil {
 		t.Skip(err)
 	}
 	first := kit.Seed(t)

@@ -42,7 +42,7 @@ func (e *exam) fetchOverview(ctx context.Context) {
 			return
 		}
 	}
-	race := netutil.AskAtOnce[string, fetchedOverview]{
+	race := netutil.AskRace[string, fetchedOverview]{
 		Members: servers, Delay: nextMemberDelay,
 		Ask: func(ctx context.Context, server string) fetchedOverview { return e.overviewAt(ctx, server, transport) },
 	}

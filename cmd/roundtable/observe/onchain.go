@@ -40,13 +40,13 @@ const (
 
 // ChainReport holds the verdicts obtained from one API.
 type ChainReport struct {
-	ChainID   string          `json:"chain_id"`
-	Head      uint32          `json:"head"`
-	Producers []ChainProducer `json:"producers"`
+	ChainID   string           `json:"chain_id"`
+	Head      uint32           `json:"head"`
+	Producers []ProducerReport `json:"producers"`
 }
 
-// ChainProducer is the result of checking an account's last finished window.
-type ChainProducer struct {
+// ProducerReport is the result of checking an account's last finished window.
+type ProducerReport struct {
 	Name     string       `json:"name"`
 	Verdict  ChainVerdict `json:"verdict"`
 	WindowAt time.Time    `json:"window_at,omitzero"`
@@ -54,7 +54,7 @@ type ChainProducer struct {
 }
 
 // String returns the verdict and its evidence.
-func (p ChainProducer) String() string {
+func (p ProducerReport) String() string {
 	text := fmt.Sprintf("%s is %s", p.Name, p.Verdict)
 	if p.Verdict == NotScheduled {
 		return text
@@ -96,9 +96,9 @@ func AskChain(ctx context.Context, api ChainAPI, producers []string, now time.Ti
 	return r, nil
 }
 
-func checkLastWindow(ctx context.Context, api ChainAPI, head chain.Block, schedule []string, name string) (ChainProducer, error) {
+func checkLastWindow(ctx context.Context, api ChainAPI, head chain.Block, schedule []string, name string) (ProducerReport, error) {
 	if !slices.Contains(schedule, name) {
-		return ChainProducer{Name: name, Verdict: NotScheduled}, nil
+		return ProducerReport{Name: name, Verdict: NotScheduled}, nil
 	}
 	first := (head.Slot - graceSlots).WindowFirst() - chain.WindowSlots
 	for schedule[first.Owner(len(schedule))] != name {
@@ -106,20 +106,20 @@ func checkLastWindow(ctx context.Context, api ChainAPI, head chain.Block, schedu
 	}
 	num, err := firstBlockFrom(ctx, api, head, first)
 	if err != nil {
-		return ChainProducer{}, err
+		return ProducerReport{}, err
 	}
-	p := ChainProducer{Name: name, Verdict: NotProducing, WindowAt: time.UnixMilli(first.UnixMilli()).UTC()}
+	p := ProducerReport{Name: name, Verdict: NotProducing, WindowAt: time.UnixMilli(first.UnixMilli()).UTC()}
 	for ; p.Signed < chain.WindowSlots; num++ {
 		b, err := api.BlockInfo(ctx, num)
 		switch {
 		case err != nil:
-			return ChainProducer{}, err
+			return ProducerReport{}, err
 		case b.Block().Slot > first.WindowLast() && p.Signed == 0:
 			return p, checkScheduleAround(ctx, api, schedule, b)
 		case b.Block().Slot > first.WindowLast():
 			return p, nil
 		case b.Producer != name:
-			return ChainProducer{}, errNewSchedule
+			return ProducerReport{}, errNewSchedule
 		}
 		p.Signed++
 		p.Verdict = MissingSlots

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	producers                = 21
-	round                    = producers * chain.WindowSlots
-	onchainWindow chain.Slot = 1000 * round // of bp0
+	producers              = 21
+	round                  = producers * chain.WindowSlots
+	firstWindow chain.Slot = 1000 * round // of bp0
 )
 
 type fakeAPI struct {
@@ -33,17 +33,17 @@ func newAPI(head chain.Slot, missed int) *fakeAPI {
 	for i := range producers {
 		f.schedule.Active.Producers = append(f.schedule.Active.Producers, node.Producer{Name: fmt.Sprint("bp", i)})
 	}
-	for s := onchainWindow - round; s <= head; s++ {
-		if owner := s.Owner(producers); owner != 7 && (s < onchainWindow || s >= onchainWindow+chain.Slot(missed)) {
+	for s := firstWindow - round; s <= head; s++ {
+		if owner := s.Owner(producers); owner != 7 && (s < firstWindow || s >= firstWindow+chain.Slot(missed)) {
 			f.blocks = append(f.blocks, node.BlockInfo{
-				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: node.Time{Time: onchainAt(s)},
+				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: node.Time{Time: timeOf(s)},
 			})
 		}
 	}
 	return f
 }
 
-func onchainAt(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()).UTC() }
+func timeOf(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()).UTC() }
 
 func (f *fakeAPI) Info(context.Context) (node.Info, error) {
 	head := f.blocks[len(f.blocks)-1]
@@ -62,9 +62,9 @@ func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, erro
 func TestTheLastWindowIsFoundAtEverySlotOfARound(t *testing.T) {
 	for missed, verdict := range map[int]ChainVerdict{0: Producing, 1: MissingSlots, 11: MissingSlots, 12: NotProducing} {
 		for later := range chain.Slot(round) {
-			head := onchainWindow + chain.WindowSlots + graceSlots + later
-			r, err := AskChain(t.Context(), newAPI(head, missed), []string{"bp0", "standby"}, onchainAt(head))
-			want := ChainProducer{"bp0", verdict, onchainAt(onchainWindow), chain.WindowSlots - missed}
+			head := firstWindow + chain.WindowSlots + graceSlots + later
+			r, err := AskChain(t.Context(), newAPI(head, missed), []string{"bp0", "standby"}, timeOf(head))
+			want := ProducerReport{"bp0", verdict, timeOf(firstWindow), chain.WindowSlots - missed}
 			if err != nil || r.Producers[0] != want || r.Producers[1].Verdict != NotScheduled {
 				t.Fatalf("%d slots later: %v, %v; want %v", later, r, err, want)
 			}
@@ -73,7 +73,7 @@ func TestTheLastWindowIsFoundAtEverySlotOfARound(t *testing.T) {
 }
 
 func TestDoubtIsNoVerdict(t *testing.T) {
-	const head = onchainWindow + 200
+	const head = firstWindow + 200
 	for want, spoil := range map[string]func(*fakeAPI){
 		"it is behind":      func(f *fakeAPI) { f.blocks = f.blocks[:len(f.blocks)-70] },
 		"no head":           func(f *fakeAPI) { f.blocks = []node.BlockInfo{{}} },
@@ -87,7 +87,7 @@ func TestDoubtIsNoVerdict(t *testing.T) {
 	} {
 		f := newAPI(head, 0)
 		spoil(f)
-		if r, err := AskChain(t.Context(), f, []string{"bp0"}, onchainAt(head)); err == nil || !strings.Contains(err.Error(), want) {
+		if r, err := AskChain(t.Context(), f, []string{"bp0"}, timeOf(head)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, %v; want %q", r, err, want)
 		}
 	}
@@ -109,8 +109,8 @@ func (l *limitedAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo,
 
 func TestARateLimitOnlyDelaysTheVerdict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const head = onchainWindow + 200
-		r, err := AskChain(t.Context(), &limitedAPI{fakeAPI: newAPI(head, 0)}, []string{"bp0"}, onchainAt(head))
+		const head = firstWindow + 200
+		r, err := AskChain(t.Context(), &limitedAPI{fakeAPI: newAPI(head, 0)}, []string{"bp0"}, timeOf(head))
 		if err != nil || r.Producers[0].Verdict != Producing {
 			t.Errorf("got %v and error %v, want that bp0 is producing", r, err)
 		}

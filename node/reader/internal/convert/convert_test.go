@@ -117,8 +117,8 @@ func TestOutcomes(t *testing.T) {
 	}{
 		"empty":          {error: "input has no deep-mind line"},
 		"ordinary log":   {input: []byte("info  nodeos started\n"), error: "no deep-mind line"},
-		"only a start":   {input: readertest.Start(1), warning: "no accepted block"},
-		"no start":       {input: good[len(readertest.Start(1)):], error: "input, line 1: START_BLOCK"},
+		"only a start":   {input: readertest.StartupOutput(1), warning: "no accepted block"},
+		"no start":       {input: good[len(readertest.StartupOutput(1)):], error: "input, line 1: START_BLOCK"},
 		"bad line":       {input: slices.Concat(good, []byte("DMLOG X\n"), good), blocks: 8, error: "input, line 37: "},
 		"inside a block": {input: good[:len(good)-11], blocks: 7, warning: "ends inside block 9"},
 		"inside a line":  {input: slices.Concat(good, []byte("DMLOG STA")), blocks: 8, warning: "inside line 37"},

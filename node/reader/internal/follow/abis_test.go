@@ -51,7 +51,7 @@ func startWithABIs(head uint32, count int, fill byte) []byte {
 		fmt.Fprintf(&lines, "DMLOG ABIDUMP ABI big%c %s\n", 'a'+i, base64.StdEncoding.EncodeToString(abi))
 	}
 	const end = "DMLOG ABIDUMP END"
-	return bytes.Replace(readertest.Start(head), []byte(end), []byte(lines.String()+end), 1)
+	return bytes.Replace(readertest.StartupOutput(head), []byte(end), []byte(lines.String()+end), 1)
 }
 
 func TestEachABIIsWrittenOnce(t *testing.T) {

@@ -143,7 +143,7 @@ func TestFreesTheOutputOfANodeosThatKeepsCrashing(t *testing.T) {
 	f := newFixture(t)
 	f.piece(f.chain.Run(2, 5))
 	for range 4 {
-		f.piece(readertest.Start(5), []byte("DMLOG START_BLOCK 6\n"))
+		f.piece(readertest.StartupOutput(5), []byte("DMLOG START_BLOCK 6\n"))
 	}
 	f.start(1)
 	f.await("an empty backlog", func() bool { return f.Status().Backlog == 0 })

@@ -13,8 +13,8 @@ import (
 // This file generates deep-mind output for a chain without forks, for tests that must restart nodeos at any
 // block or need blocks of a certain size. Tests of the decoder itself use recordings.
 
-// Lag is how far the last irreversible block trails the head.
-const Lag = 2
+// FinalityLag is how far the last irreversible block trails the head.
+const FinalityLag = 2
 
 const (
 	contract          = "counter"
@@ -56,11 +56,11 @@ func (c *Chain) header(number uint32) []byte {
 
 // Run returns the output of one nodeos run covering the blocks from first to last.
 func (c *Chain) Run(first, last uint32) []byte {
-	return append(Start(first-1), c.Blocks(first, last)...)
+	return append(StartupOutput(first-1), c.Blocks(first, last)...)
 }
 
-// Start returns nodeos' startup output for a head block, including the ABI needed to decode the actions.
-func Start(head uint32) []byte {
+// StartupOutput returns nodeos' startup output for a head block, including the ABI needed to decode the actions.
+func StartupOutput(head uint32) []byte {
 	abi := pack(func(p *tx.Packer) {
 		p.String("eosio::abi/1.0")
 		p.Raw([]byte{0, 1}) // no aliases, one struct
@@ -89,7 +89,7 @@ func (c *Chain) Blocks(first, last uint32) []byte {
 		}
 		id := c.ID(number)
 		// The zeros stand for a signature, empty lists, finality data and two policies.
-		lines = fmt.Appendf(lines, "DMLOG ACCEPTED_BLOCK_V2 %s %d %d %x%x %x %x %x\n", id, number, max(number, Lag+1)-Lag,
+		lines = fmt.Appendf(lines, "DMLOG ACCEPTED_BLOCK_V2 %s %d %d %x%x %x %x %x\n", id, number, max(number, FinalityLag+1)-FinalityLag,
 			c.header(number), [66 + 2]byte{}, [153]byte{}, [9]byte{}, [13]byte{})
 	}
 	return lines
