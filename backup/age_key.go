@@ -7,7 +7,7 @@ import (
 	"filippo.io/age"
 )
 
-// This file generates the age identity files that encrypt backups. Each has one identity, in the format of
+// Backups are encrypted with age. This file generates its identity files, each with one identity, in the format of
 // age-keygen.
 
 // NewAgeKey returns a file with a post-quantum identity, and its recipient.
@@ -20,7 +20,7 @@ func NewAgeKey(now time.Time) (text []byte, recipient string, err error) {
 	return formatAgeKey(now, recipient, id.String()), recipient, nil
 }
 
-// NewClassicAgeKey is like New, with an X25519 identity. age does not encrypt for both kinds at once, so a repository that
+// NewClassicAgeKey is like NewAgeKey, with an X25519 identity. age does not encrypt for both kinds at once, so a repository that
 // has such a key can only get more of them.
 func NewClassicAgeKey(now time.Time) (text []byte, recipient string, err error) {
 	id, err := age.GenerateX25519Identity()

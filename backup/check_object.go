@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// This file holds the rules for the objects that tests of a store write.
+// A check of a store writes objects, and may leave some behind. This file names them, so that they can be told from a
+// user's own.
 
 // CheckObjectPrefix begins the name of every test object.
 const CheckObjectPrefix = "check/"
@@ -19,5 +20,5 @@ var checkObjectPattern = regexp.MustCompile(`^` + CheckObjectPrefix + `[A-Z2-7]{
 // NewCheckObjectName returns an unused name for a test object.
 func NewCheckObjectName() string { return CheckObjectPrefix + rand.Text() }
 
-// IsCheckObject reports whether a name is one that NewName returns. Anything else below Prefix may be a user's own.
+// IsCheckObject reports whether a name is one that NewCheckObjectName returns. Anything else below CheckObjectPrefix may be a user's own.
 func IsCheckObject(name string) bool { return checkObjectPattern.MatchString(name) }

@@ -10,5 +10,5 @@
 // as "fact 18", are in docs/design/nodeos.md.
 //
 // The package starts no processes and knows nothing about store locations; its subpackages handle both. Read backup.go
-// first, then check.go, restore.go and sweep.go.
+// first, then check.go, restore.go and sweep.go. age_key.go generates the keys that encrypt backups.
 package backup

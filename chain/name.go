@@ -2,7 +2,7 @@ package chain
 
 import "strings"
 
-// This file converts the chain's names, such as those of accounts and actions, between text and 64 bits.
+// The chain stores names, such as those of accounts and actions, in 64 bits. This file converts them to and from text.
 
 const symbols = ".12345abcdefghijklmnopqrstuvwxyz"
 

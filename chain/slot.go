@@ -1,8 +1,9 @@
-// Package chain implements the arithmetic of Antelope chain time: slots, windows and rounds.
+// Package chain implements the arithmetic of Antelope chain time: slots, windows and rounds (slot.go). It also encodes
+// the chain's names (name.go).
 //
-// It is a leaf package: it imports only fmt and time, reads no clock and does no I/O, so that the pure state machine
-// (package fsm), the node, the controllers and the stand-in nodeos share the same code. The drill checker has its own
-// independent implementation.
+// It is a leaf package: it imports only the standard library, reads no clock and does no I/O, so that the pure state
+// machine (package fsm), the node, the controllers and the stand-in nodeos share the same code. The drill checker has
+// its own independent implementation.
 package chain
 
 import (

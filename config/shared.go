@@ -8,9 +8,9 @@ import (
 	"roundtable/cluster/sharedconf"
 )
 
-// This file reads the "shared" tag on configuration fields, which declares what members compare and what
-// `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is copied, but its
-// value may differ between members.
+// Some settings must be the same on all members. The "shared" tag on a configuration field declares what members
+// compare and what `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is
+// copied, but its value may differ between members.
 
 // SharedField is a key of config.toml with its value.
 type SharedField struct {
@@ -48,7 +48,7 @@ func SharedFields(c *Config) []SharedField {
 	return all
 }
 
-// SharedFieldsByKey returns All as a map.
+// SharedFieldsByKey returns SharedFields as a map.
 func SharedFieldsByKey(c *Config) map[string]SharedField {
 	byKey := map[string]SharedField{}
 	for _, f := range SharedFields(c) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file ranks the earlier backups that a new one can build on.
+// A new backup can build on one of several earlier ones. This file ranks them.
 
 // BackupBase describes an earlier backup in relation to the new one.
 type BackupBase struct {

@@ -9,7 +9,7 @@ const cutMark = "…"
 // ShownText returns an event's text, a reason or a fault as a user should see it.
 func ShownText(stored string) string { return markIfFull(stored, maxText) }
 
-// ShownProgress is ShownText for Part.Text.
+// ShownProgress is ShownText for Assignment.Text.
 func ShownProgress(stored string) string { return markIfFull(stored, maxPartText) }
 
 // markIfFull marks a text that may have had no room for its next character.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file answers two questions about hard forks that several controllers share: whether one is so near that
-// optional work must keep away, and which members it has left behind. It only reads the state.
+// Several controllers must agree on whether a hard fork is so near that optional work must keep away, and on which
+// members it has left behind. This file answers both questions, and only reads the state.
 
 const (
 	// HardForkArmBlocks is how many blocks in advance the nodes are told to pause at a hard fork: 5 minutes.

@@ -21,7 +21,7 @@ type NodeReport struct {
 	Tag           string `json:"tag,omitempty"`
 	Config        string `json:"config,omitempty"` // hash
 	OfferedConfig string `json:"offers,omitempty"` // hash of a new configuration on disk, awaiting rollout
-	Auto          bool   `json:"auto,omitempty"`   // roll Offers out automatically
+	Auto          bool   `json:"auto,omitempty"`   // roll OfferedConfig out automatically
 
 	OverlayRevision uint64 `json:"overlaid,omitempty"` // the overlay revision (Cluster.Overlaid) that this report reflects
 
@@ -172,7 +172,7 @@ func (s *State) discardOverlay(e Entry, o Operation) {
 	}
 }
 
-// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished Part of the current
+// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished Assignment of the current
 // step fails if the step stops a node or belongs to a backup operation, and is dropped otherwise.
 func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)

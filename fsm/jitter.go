@@ -2,9 +2,9 @@ package fsm
 
 import "roundtable/chain"
 
-// This file has the rule for the random delay of jobs and plans: it must end before the next run is due.
+// Jobs and plans can start after a random delay, their jitter. It must end before the next run is due.
 
-// JitterRule is what an error says about a jitter that is TooLong.
+// JitterRule is what an error says about a jitter that is too long.
 const JitterRule = "must be shorter than the interval between runs"
 
 // JitterTooLong reports whether a jitter can delay a run until the next one is due. The interval is either every or a number

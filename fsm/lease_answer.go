@@ -1,9 +1,7 @@
 package fsm
 
-// This file defines the rules for the lease that a leader returns in response to an extension request [S16].
-// That lease is committed, so the holder need not wait for its own log write.
-//
-// Tags like [S16] refer to the rules in docs/design/lease.md.
+// A holder's own log write may be slow. The lease that a leader returns in response to an extension request is already
+// committed, so the holder need not wait for that write. This file has the rules for using such an answer [S16].
 
 // IsNewerLeaseAnswer reports whether a returned lease supersedes an earlier one. Responses can arrive in any order.
 func IsNewerLeaseAnswer(answer, earlier Lease) bool {

@@ -71,7 +71,7 @@ func parseLegacyAlarm(name, text string) Details {
 	return d
 }
 
-// parseLegacyPart derives a Cause from Part.Text.
+// parseLegacyPart derives a Cause from Assignment.Text.
 func parseLegacyPart(text string) Cause {
 	switch {
 	case text == "waits: it holds the lease":

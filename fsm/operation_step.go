@@ -1,7 +1,7 @@
 package fsm
 
-// This file defines the properties of each operation step. The state machine reads them, so changing an existing
-// step's properties changes the effect of entries already in users' logs.
+// The state machine reads the traits of each operation step, so changing those of an existing step changes the effect
+// of entries already in users' logs.
 
 // StepTraits are the properties of a step.
 type StepTraits struct {

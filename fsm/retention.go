@@ -73,7 +73,7 @@ func classOf(e Event) retentionClass {
 	return classWarning
 }
 
-// appendRetaining appends to a copy of the history, and applies retention to the line that drops out of Recent.
+// appendRetaining appends to a copy of the history, and applies retention to the line that drops out of RecentHistory.
 func appendRetaining(history []Event, line Event) []Event {
 	n := len(history) + 1 - maxHistory // lines before the recent ones
 	switch {

@@ -107,7 +107,7 @@ type Assignment struct {
 	Fault       string `json:"fault,omitempty"`   // why it failed
 	// Summary is Fault without its hint and the node's output, if it has them. Since version 6.
 	Summary string `json:"summary,omitempty"`
-	Cause   Cause  `json:"cause,omitempty"` // typed form of Text; read it with Part.Has. Since version 6
+	Cause   Cause  `json:"cause,omitempty"` // typed form of Text; read it with Assignment.Has. Since version 6
 }
 
 // Rolling reports whether o is a rolling operation.

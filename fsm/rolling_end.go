@@ -15,8 +15,8 @@ type ReportOperation struct {
 
 	Stored  *BackupContents `json:"stored,omitempty"`  // in StepStore's final report: what the backup contains; version 4
 	Damaged bool            `json:"damaged,omitempty"` // Fault reports a damaged backup; version 4
-	Summary string          `json:"summary,omitempty"` // as in Part; version 6
-	Cause   Cause           `json:"cause,omitempty"`   // as in Part; version 6
+	Summary string          `json:"summary,omitempty"` // as in Assignment; version 6
+	Cause   Cause           `json:"cause,omitempty"`   // as in Assignment; version 6
 
 	Deadline  int64 `json:"deadline,omitempty"`  // extends the step's deadline, as work progresses; version 7
 	Remaining int64 `json:"remaining,omitempty"` // repository size in bytes when StepSweep ends; version 11

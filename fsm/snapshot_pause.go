@@ -37,7 +37,7 @@ func (p SnapshotPause) heldBy(member string, at int64) bool {
 
 // SetSnapshotPause acquires, renews or releases the snapshot lock for the member that proposes it. Since version 7.
 type SetSnapshotPause struct {
-	Long bool `json:"halted,omitempty"` // the new value of Standstill.Halted
+	Long bool `json:"halted,omitempty"` // the new value of SnapshotPause.Long
 	End  bool `json:"end,omitempty"`    // release the lock
 }
 

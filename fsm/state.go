@@ -36,7 +36,7 @@ type State struct {
 	LastBlock  chain.Block       `json:"last_block"` // last block named by a release or transfer
 	Round      Round             `json:"round"`
 	Operations []Operation       `json:"operations"` // running and finished (bounded), oldest first
-	History    []Event           `json:"history"`    // oldest first, bounded; only the Recent lines are contiguous
+	History    []Event           `json:"history"`    // oldest first, bounded; only the RecentHistory lines are contiguous
 	Requests   []Request         `json:"requests"`   // idempotency keys, oldest first, bounded
 
 	// Entry version 2. Omitted until used, because a version 1 binary cannot read a state with these fields.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file keeps a frequently scheduled verification (a plan) from downloading a whole data backup every
-// time. The planner, the overdue-verification alert and the traffic estimate all use it.
+// A plan that verifies often would download a whole data backup every time. This file says when it skips one. The
+// planner, the overdue-verification alert and the traffic estimate all use the rule.
 
 // MinVerifyInterval is how long the verification of a data backup stays valid for a plan that also verifies snapshots.
 const MinVerifyInterval = 7 * 24 * time.Hour

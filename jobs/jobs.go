@@ -1,5 +1,6 @@
-// Package jobs wires up the job subsystem for one member: its job files (spec), the leader's planner (schedule), the
-// runner with its executors (runner, action, command), the routes (jobapi), and the alerts and metrics (monitor).
+// Package jobs assembles the job subsystem for one member: its job files (spec), the leader's planner (schedule) and
+// the runner with its executors (runner, action, command). It owns the routes (api*.go), and the alerts and metrics
+// (monitor_*.go). Start with jobs.go.
 package jobs
 
 import (

@@ -9,8 +9,7 @@ import (
 	"roundtable/internal/textutil"
 )
 
-// This file provides the alerts and metrics for jobs. The alerts derive from the replicated state and the
-// members' reports, so all members raise the same ones.
+// All members must raise the same alerts for jobs, so these derive from the replicated state and the members' reports.
 
 // AlertRule returns the alert rule for jobs. No alert is critical, because jobs do not affect production.
 func AlertRule() status.Rule { return status.Rule{Check: check} }

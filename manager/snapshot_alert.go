@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// This file reports a member whose local chain snapshots are refused, postponed or overdue.
+// A member's local chain snapshots can be refused, postponed or overdue. This file has the alerts for that.
 
 // SnapshotAlerts is what a member knows about its own snapshots.
 type SnapshotAlerts struct {

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/fsutil"
 )
 
-// This file chooses the folder for a trial run of nodeos. A nodeos with EOS VM OC maps a state file as
-// executable, so it does not start on a file system that is mounted noexec, as /tmp often is.
+// A nodeos with EOS VM OC maps a state file as executable, so it does not start on a file system that is mounted
+// noexec, as /tmp often is. This file chooses the folder for a trial run of nodeos accordingly.
 
 const (
 	trialDirPrefix         = ".roundtable-trial-"

@@ -5,8 +5,6 @@ import (
 	"net/url"
 )
 
-// This file names the machine that a member runs on.
-
 // HostOf returns the name or address of a member's host, from its API URL or else its raft address; "" if the member has
 // never started.
 func HostOf(api, raft string) string {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// This file carries a wire.Omitted in HTTP headers, since most lists are bare JSON arrays.
+// Most lists are bare JSON arrays, with no room for an Omitted. So it travels in HTTP headers.
 
 const (
 	moreHeader   = "Roundtable-Omitted-More"
@@ -22,7 +22,7 @@ func WriteOmitted(h http.Header, o Omitted) {
 	}
 }
 
-// ReadOmitted returns what Write has set.
+// ReadOmitted returns what WriteOmitted has set.
 func ReadOmitted(h http.Header) Omitted {
 	more, _ := strconv.Atoi(h.Get(moreHeader)) // 0 if absent
 	return Omitted{More: more, Before: h.Get(beforeHeader)}

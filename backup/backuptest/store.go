@@ -1,5 +1,5 @@
 // Package backuptest provides stores for testing code that uses package backup: an in-memory one that fails on demand,
-// and a plain folder.
+// and a plain folder. StoreSuite tests any implementation of backup.Store.
 package backuptest
 
 import (

@@ -15,7 +15,7 @@ import (
 	"roundtable/backup"
 )
 
-// This file contains the test suite for all implementations of backup.Store.
+// Package backup relies on every backup.Store behaving alike, so all implementations run the test suite in this file.
 
 // StoreSuite runs all tests. open must return a new, empty store on each call.
 func StoreSuite(t *testing.T, open func(t *testing.T) backup.Store) {

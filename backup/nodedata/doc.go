@@ -1,4 +1,4 @@
-// Package nodedata is the only code in nodebackup that moves, replaces or deletes a node's data: its blocks, state,
+// Package nodedata is the only code for backups that moves, replaces or deletes a node's data: its blocks, state,
 // state history and chain snapshots, and whatever was set aside. Callers decide when that happens, and stop the node
 // first. This package makes it crash-safe, and never deletes the only copy of anything.
 //

@@ -14,7 +14,7 @@ import (
 	"roundtable/node"
 )
 
-// On a node that keeps history (state history, traces or a relay's full block log; see package nodehistory), a
+// On a node that keeps history (state history, traces or a relay's full block log; see nodefiles.History), a
 // [bootstrap] source replaces only the state. If the source is incompatible with the existing logs, the node waits.
 
 func bootstrapMismatch(l logs, label string) error {

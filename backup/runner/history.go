@@ -20,7 +20,7 @@ import (
 )
 
 // No automatic action shortens a node's history: the block, state-history and trace logs that it must keep (package
-// nodehistory). Every code path that rebuilds the state consults startplan. If no snapshot is compatible, a node with a
+// nodefiles). Every code path that rebuilds the state consults startplan. If no snapshot is compatible, a node with a
 // history waits, and reports what it needs.
 
 type logs struct {

@@ -14,7 +14,7 @@ import (
 )
 
 // A rescue rebuilds a missing or unloadable state from a local chain snapshot and the block log (fact 18). A log that
-// is incompatible with the snapshot is set aside, unless the node keeps history (see package nodehistory). The rescue
+// is incompatible with the snapshot is set aside, unless the node keeps history (see nodefiles.History). The rescue
 // is a nodedata.Swap, so a crash at any point leaves either the old or the new data complete. finalizers/ is untouched.
 
 // Descriptions of the source of a rebuilt state, for the log and the journal.

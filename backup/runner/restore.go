@@ -148,7 +148,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 }
 
 // planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
-// "" for a data backup. It refuses to shorten the node's history (see package nodehistory) unless the request accepts
+// "" for a data backup. It refuses to shorten the node's history (see nodefiles.History) unless the request accepts
 // that, even if the logs are on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)

@@ -21,7 +21,7 @@ import (
 	"roundtable/node/local"
 )
 
-// Updater is the part of package nodeupdate that backups need.
+// Updater is the part of node/update that backups need.
 type Updater interface {
 	Config() *config.Config
 	State() (*fsm.State, bool)                     // the cluster's state, if known

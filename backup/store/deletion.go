@@ -2,8 +2,8 @@ package store
 
 import "roundtable/internal/hint"
 
-// This file describes what a store does with deleted objects. Package store detects the behavior, and the
-// `backup check` and `doctor` commands report it.
+// Stores differ in what they do with deleted objects. This file describes the behaviors, which the `backup check` and
+// `doctor` commands report.
 
 // DeletionEffect says whether deleting an object frees its space.
 type DeletionEffect string
@@ -24,7 +24,7 @@ type DeletionFinding struct {
 	Hint   string         `json:"hint,omitempty"`
 	Rule   string         `json:"rule,omitempty"` // the lifecycle rule that Hint asks for, in the provider's JSON
 
-	RulesRead bool `json:"-"` // for Keeps and Unknown: lifecycle rules are known to spare live objects
+	RulesRead bool `json:"-"` // for DeletionKeeps and DeletionUnknown: lifecycle rules are known to spare live objects
 }
 
 // Err returns the finding as an error if the store cannot be trusted with data, and otherwise nil.

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// This file checks the parameters of an s3:// URL that keep a store from opening, but not a manager from
-// starting. The store refuses them, and the configuration warns of them.
+// Some parameters of an s3:// URL keep a store from opening, but must not keep a manager from starting. The store
+// refuses them, and the configuration warns of them.
 
 // CheckS3Parameters checks a store's URL. It ignores other schemes and malformed URLs. The error quotes no value.
 func CheckS3Parameters(raw string) error {

@@ -24,7 +24,7 @@ var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style"
 	"hostname_immutable", "localemu", "conditional_writes"}
 
 // CheckURL checks the form of a store's URL, without the network, a disk or credentials. Open performs the same checks,
-// and those of package s3params. The error is a *Problem, and does not quote the URL.
+// and those of CheckS3Parameters. The error is a *Problem, and does not quote the URL.
 func CheckURL(raw string) error {
 	_, _, err := parse(raw)
 	return err

@@ -8,8 +8,6 @@ import (
 	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
 )
 
-// This file encodes the text forms of keys and signatures, and computes their checksum.
-
 const base58Digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 
 // bigIntThreshold is the size above which math/big, which runs in subquadratic time, is worth its allocations.

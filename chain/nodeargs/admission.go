@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// This file compares the settings that decide which transactions a nodeos puts into its blocks. Members
-// exchange only a digest of them.
+// Nodes can differ in the settings that decide which transactions they put into their blocks. This file compares those
+// settings, of which members exchange only a digest.
 
 // The producer API shows the values in effect, which an operator can change while nodeos runs.
 const (

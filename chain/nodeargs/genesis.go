@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/textfile"
 )
 
-// This file hands a user's genesis.json to nodeos, whose JSON parser refuses a byte order mark and UTF-16.
-// It never changes the user's file.
+// nodeos' JSON parser refuses a byte order mark and UTF-16. This file hands it a user's genesis.json in a form that it
+// reads, and never changes the user's file.
 
 const (
 	genesisOption   = "genesis-json"

@@ -4,6 +4,9 @@
 //
 // Parsing never fails, because only nodeos can say whether it accepts a line. Options from other nodeos builds keep
 // their names.
+//
+// Start with line.go. The package also has the rules for a few options: the genesis file (genesis.go), the size of the
+// state (state_size.go), and which transactions a node admits (admission.go).
 package nodeargs
 
 import (

@@ -8,9 +8,8 @@ import (
 	"roundtable/internal/proc"
 )
 
-// This file checks the size of nodeos' state database against the host's memory. nodeos enlarges the file
-// before trying to map it, and never shrinks it, so reverting an excessive setting leaves the file too large (fact 80
-// in docs/design/nodeos.md).
+// nodeos enlarges its state database before trying to map it, and never shrinks it, so reverting an excessive setting
+// leaves the file too large (fact 80 in docs/design/nodeos.md). This file checks the size against the host's memory.
 
 // StateSizeOption sets the size, in MiB.
 const StateSizeOption = "chain-state-db-size-mb"

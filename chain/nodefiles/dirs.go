@@ -1,5 +1,9 @@
-// Package nodefiles finds the folders of a nodeos: where its options put them, where symbolic links lead from there, and
-// which mounts and devices they are on. It changes nothing, and the folders need not exist.
+// Package nodefiles knows what a nodeos keeps on disk. Start with dirs.go, which finds its folders: where its options
+// put them, where symbolic links lead from there, and which mounts and devices they are on. The folders need not exist.
+// history.go determines which history a node keeps, format.go which backups a version can read, and peer_logs.go how
+// far back peers serve blocks.
+//
+// Except for DropBadIndexes, the package changes nothing.
 package nodefiles
 
 import (
@@ -101,7 +105,7 @@ func DirsOf(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 }
 
 // LoadDirs returns the folders of a node that starts with these arguments and the config.ini in configDir, if there is one.
-// If that file cannot be read, Load returns an error and the folders based on the arguments alone.
+// If that file cannot be read, LoadDirs returns an error and the folders based on the arguments alone.
 func LoadDirs(configDir, dataDir string, args []string) (Dirs, error) {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))
 	return DirsOf(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args))), err

@@ -6,8 +6,6 @@ import (
 	"strings"
 )
 
-// This file determines which backups a version of nodeos can read.
-
 // ReadsFormat reports whether a version of nodeos is known to read this kind of backup made by version madeBy. A data
 // backup needs the same version; a chain snapshot also works with later versions.
 func ReadsFormat(version, kind, madeBy string) bool {

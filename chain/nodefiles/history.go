@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// This file determines which history a node keeps, and which chain snapshots are compatible with it. History
-// is the data that is not in a snapshot and can only be rebuilt by a replay from genesis: state history, traces, and a
-// relay's full block log. A snapshot is compatible ("fits") if nodeos can resume from it without losing blocks from
-// these logs or leaving a gap.
+// History is the data that is not in a snapshot and can only be rebuilt by a replay from genesis: state history,
+// traces, and a relay's full block log. This file determines which history a node keeps, and which chain snapshots are
+// compatible with it. A snapshot is compatible ("fits") if nodeos can resume from it without losing blocks from these
+// logs or leaving a gap.
 //
-// Except for DropBadIndexes, the package only reads. Start with history.go; read.go inspects a node's files.
+// history_read.go inspects a node's files.
 
 // HistoryKinds is a set of the logs that count as history.
 type HistoryKinds uint8

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file says how far back a node's peers can be expected to serve blocks.
+// Peers may prune their block logs. This file says how far back they can be expected to serve blocks.
 
 // The documented recommendation for a pruned block log's length, in time and in blocks.
 const (

@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// This file checks a member's clock against the chain, whose blocks carry their producers' time. That is the
-// only other clock that a lone member has, and it also exposes members whose clocks are all wrong together.
+// A member's clock may be wrong. A lone member has no other to compare it with, and the clocks of several can be wrong
+// together. So this file checks it against the chain, whose blocks carry their producers' time.
 
 // ChainTimeTolerance is how far clocks may differ before a stored time counts as wrong.
 const ChainTimeTolerance = 2 * time.Minute

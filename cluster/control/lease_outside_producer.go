@@ -127,7 +127,7 @@ func ExplainOutsideProducer(s *fsm.State, peers map[string]health.Peer, now chai
 	return fmt.Sprintf("%s (or wait until %s, a whole round without such a block)", text, stamp(f.Until))
 }
 
-// SignedElsewhere returns the block that Elsewhere describes, if any.
+// SignedElsewhere returns the block that ExplainOutsideProducer describes, if any.
 func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (health.ForeignBlock, bool) {
 	return foreignBlock(s, peers, now)
 }

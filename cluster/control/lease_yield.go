@@ -42,7 +42,7 @@ func isYielded(s *fsm.State, now chain.Slot) bool {
 }
 
 // ExplainYield returns a message if production has been yielded to a node outside this cluster, even if that node has yet to
-// start. The message says since when, and what to do. Otherwise Away returns "".
+// start. The message says since when, and what to do. Otherwise it returns "".
 func ExplainYield(s *fsm.State) string {
 	if s.Yielded == nil {
 		return ""
@@ -111,7 +111,7 @@ func lastScheduleChange(s *fsm.State) (slot chain.Slot) {
 	return slot
 }
 
-// neglectedByCount is Neglected for the round after a change of the schedule. It judges the last window that was
+// neglectedByCount is WindowMissedOutside for the round after a change of the schedule. It judges the last window that was
 // counted, unless that is from an earlier time in the schedule.
 func neglectedByCount(s *fsm.State, now chain.Slot) (first chain.Slot, ok bool) {
 	if len(s.Round.Windows) == 0 {

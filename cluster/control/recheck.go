@@ -7,8 +7,8 @@ import (
 	"roundtable/internal/clock"
 )
 
-// This file keeps a request from being refused because the members' reports briefly disagree. Members report at
-// different moments, so after a gap in the chain a healthy node seems many slots behind until its next report.
+// Members report at different moments, so after a gap in the chain a healthy node seems many slots behind until its
+// next report. Recheck keeps a request from being refused because the reports briefly disagree.
 
 const recheckPause = 100 * time.Millisecond
 

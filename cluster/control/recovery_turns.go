@@ -6,13 +6,13 @@ import (
 	"roundtable/chain"
 )
 
-// This file decides when each of the two raft groups left by `roundtable recover` may start signing, if they share
-// only the chain. docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
+// `roundtable recover` can leave two raft groups that share only the chain. This file decides when each of them may
+// start signing. docs/design/cluster.md has the reasoning, and fsm/model model-checks it.
 
-// RecoverySide is one of those groups: the recovered member's (Survivor) or the original one.
+// RecoverySide is one of those groups: the recovered member's (SurvivorSide) or the original one.
 type RecoverySide int
 
-// A side's value is the parity of its rounds (see MayBeginTurn): even for Survivor, odd for OldGroupSide.
+// A side's value is the parity of its rounds (see MayBeginTurn): even for SurvivorSide, odd for OldGroupSide.
 const (
 	SurvivorSide RecoverySide = iota
 	OldGroupSide

@@ -6,12 +6,12 @@ import (
 	"roundtable/chain"
 )
 
-// This file lets a member notice that its host was restored from a VM snapshot.
+// A host that is restored from a VM snapshot forgets what it did since. A Timeline lets its member notice that.
 //
 // A member records the periods in which it is running, and reports only times that it has already saved to disk. So if
 // another member heard from it at a time that falls into a gap in the record, the record must be an old copy. A
-// restart, a power loss or a full disk cannot produce such evidence, and a new home has no gaps. The package does no
-// I/O and reads no clock.
+// restart, a power loss or a full disk cannot produce such evidence, and a new home has no gaps. This file does no I/O
+// and reads no clock.
 
 const (
 	// TimelineStep is how often a running member extends its record. A rollback by less than this may go unnoticed.

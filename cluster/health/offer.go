@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// This file describes the services that a member provides, and decides whether another member can replace it. An
-// Offer is sent in each member's report, so its JSON keys are short.
+// Members differ in the services that they provide, so not every member can replace another. An Offer describes those
+// services. It is sent in each member's report, so its JSON keys are short.
 
 // Offer is what a member provides to clients and peers. It is nil until the member has reported it.
 type Offer struct {

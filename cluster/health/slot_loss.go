@@ -6,8 +6,9 @@ import (
 	"roundtable/chain"
 )
 
-// This file distinguishes routine missed slots from those that need attention, and keeps the evidence that
-// explains them (arrivals.go). A window is written with one character for each slot: s signed, m missed, . not counted.
+// Even a healthy producer misses some slots. This file tells those from the ones that need attention, and
+// slot_loss_arrivals.go keeps the evidence that explains them. A window is written with one character for each slot: s
+// signed, m missed, . not counted.
 
 const (
 	// ToleratedLoss is how many missed slots are accepted as a transient glitch.

@@ -2,7 +2,7 @@ package health
 
 import "roundtable/chain"
 
-// Timeline lets members detect that one of them was restored from a VM snapshot; package timeline explains how.
+// Timeline lets members detect that one of them was restored from a VM snapshot; control.Timeline explains how.
 type Timeline struct {
 	// First and Last bound the sender's current run (period of uptime) as saved on disk; 0 without a finalizer key.
 	First chain.Slot `json:"f,omitempty"`

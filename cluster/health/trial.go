@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// This file uses the replicated state to judge how an upgraded or reconfigured node has performed as the holder.
-// The member, the rolling operation planner and holder selection share these rules.
+// An upgraded or reconfigured node is on trial until it has performed as the holder. The member, the rolling operation
+// planner and holder selection must judge that alike, so they share these rules, which use the replicated state.
 
 // InSchedule reports whether the cluster has windows to sign.
 func InSchedule(s *fsm.State) bool {

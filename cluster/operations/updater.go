@@ -61,7 +61,7 @@ type UpdaterView struct {
 	StartedTag      string        // the version last started; "" if none could start, as when `current` dangles
 	Config          string        // hash of the configuration last started
 	OfferedConfig   string        // hash of a pending configuration on disk, even a failed one; "" for none
-	OverlayRevision uint64        // revision (Cluster.Overlaid) of the cluster-wide settings that Offers includes
+	OverlayRevision uint64        // revision (Cluster.OverlayRevision) of the cluster-wide settings that OfferedConfig includes
 	Auto            bool          // pending configurations are rolled out automatically
 	Limit           time.Duration // timeout to restart and pass the health check; a request may override it
 

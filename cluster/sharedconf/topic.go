@@ -1,5 +1,5 @@
 // Package sharedconf compares the settings that all members should share. Each member gossips a Summary, and Compare
-// finds the differences. The "shared" struct tag assigns a configuration key to a Topic: see package fields.
+// finds the differences. The "shared" struct tag assigns a configuration key to a Topic: see config/shared.go.
 package sharedconf
 
 import "slices"

@@ -16,7 +16,7 @@ import (
 	"roundtable/node/reader"
 )
 
-// deepMind returns the empty blocks 98 to 301, as made up by the reader's package dmlogtest.
+// deepMind returns the empty blocks 98 to 301, as made up by readertest.Chain.
 func deepMind(t *testing.T) string {
 	unpacked, err := gzip.NewReader(strings.NewReader(readFile(t, "testdata/reader.dmlog.gz")))
 	must(t, err)

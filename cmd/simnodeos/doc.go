@@ -38,7 +38,7 @@
 //	--sim-slow-start D         extra time before HTTP comes up, spent busy and without logging
 //	--sim-slow-stop D          time to write the state on shutdown; logged each second unless database-map-mode = mapped
 //	--sim-profile NAME         mainnet or bad-day: state and snapshot sizes, first block number, log lines about failing
-//	                           transactions, and the durations of a stop, a snapshot and a replay (package profile)
+//	                           transactions, and the durations of a stop, a snapshot and a replay (standin.Profile)
 //	--sim-feature-file FILE    protocol features: lines "CODENAME [BLOCK]", active from that block (default 2)
 //	--sim-table FILE           rows for get_table_rows: lines {"code":"c","scope":"s","table":"t","key":"1","row":{...}}
 //	                           (omit "row" to declare just the table). This file and the feature file are read at each

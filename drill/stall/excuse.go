@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/textutil"
 )
 
-// This file decides which failures can be blamed on a machine stall. The rule is shared by the drills, the demo
-// and the tests of real processes, and does no I/O: drill/stall measures the stalls.
+// A machine stall can make a correct cluster fail a check. This file decides which failures can be blamed on one. The
+// drills, the demo and the tests of real processes share the rule.
 //
 // A stall excuses only the missed slots and events that occur during it or shortly afterward (its aftermath). If a run
 // passes only because failures were excused, and stalls covered more than half of it, almost any result would have

@@ -2,7 +2,7 @@
 // machine can produce during a stall, so a stall explains missed slots and delays. It never excuses a safety violation.
 //
 // The probes are independent of the product: each repeats a fixed task (a round), on one CPU or on the disk, and
-// records the rounds that took too long.
+// records the rounds that took too long. Start with stall.go; excuse.go decides which failures a stall explains.
 package stall
 
 import (

@@ -1,8 +1,8 @@
 // Package standin implements cmd/simnodeos, the stand-in for nodeos: a chain without WebAssembly that looks like nodeos
 // v1.2.2 to a manager. No manager uses it: only tests, drills and the sandbox run it, as a separate process. Read
 // node.go first (the process and its main loop), then plan.go (what production does next), production.go and the
-// production_*.go files (how it does that), forkdb.go and peer.go. "Fact N" refers to docs/design/nodeos.md, and tags
-// like B14 and N6 to docs/design/standin.md.
+// production_*.go files (how it does that), forkdb.go and peer.go. profile.go has the sizes and timings of a mainnet.
+// "Fact N" refers to docs/design/nodeos.md, and tags like B14 and N6 to docs/design/standin.md.
 package standin
 
 import (

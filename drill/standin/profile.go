@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This file holds the sizes and timings of a mainnet such as WAX or Vaulta, for the stand-in, the drills and the
-// simulation. They are assumptions, not measurements.
+// The stand-in, the drills and the simulation need the sizes and timings of a mainnet such as WAX or Vaulta. Those in
+// this file are assumptions, not measurements.
 
 // Profile describes how large and slow a node is. With the zero Profile, everything is instant.
 type Profile struct {

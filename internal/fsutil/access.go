@@ -9,9 +9,10 @@ import (
 	"roundtable/internal/hint"
 )
 
-// This file decides whether a file's mode is safe for a secret. It never reads a file or changes its mode.
+// Other users must not be able to read a secret. This file decides whether a file's mode is safe for one. It never
+// reads a file or changes its mode.
 
-// CheckPrivate refuses a file that grants anything to a group or to other users, unless the file is Mounted.
+// CheckPrivate refuses a file that grants anything to a group or to other users, unless IsMountedSecret holds.
 func CheckPrivate(path string, info fs.FileInfo) error {
 	mode := info.Mode().Perm()
 	if mode&0o077 == 0 || IsMountedSecret(path) {

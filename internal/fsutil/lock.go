@@ -1,4 +1,6 @@
-// Package fsutil locks files and measures the free space of file systems.
+// Package fsutil has the helpers for files and paths. It locks files (lock.go), measures free space (space.go), checks
+// that a secret's file is private (access.go), follows symbolic links (symlinks.go), and resolves the paths that users
+// write (user_path.go).
 //
 // Linux has two kinds of advisory lock, which do not see each other. Roundtable's processes exclude each other with
 // flock(2): see LockFile. nodeos uses the record locks of fcntl(2): see RecordLockHolder and LockFile.TryRecordLock.

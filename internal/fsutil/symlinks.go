@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// This file resolves a path step by step, for callers that must see each step or stop before one.
+// Some callers must see each symbolic link in a path, or stop before one. So this file resolves a path step by step.
 
 // MaxLinks is the kernel's limit on the symbolic links in one path.
 const MaxLinks = 40
@@ -22,8 +22,8 @@ const MaxLinks = 40
 // It calls visit, if not nil, for each folder, link and file on the way, before it touches that entry. The entry may
 // be missing, and its parents contain no links. After a link, it visits the folder that the target starts from.
 //
-// If visit fails, Resolve returns that error, and takes the rest of the path by name. It also takes an entry by name
-// that it cannot read or that exceeds Max, and returns the first such error.
+// If visit fails, FollowLinks returns that error, and takes the rest of the path by name. It also takes an entry by name
+// that it cannot read or that exceeds MaxLinks, and returns the first such error.
 func FollowLinks(root, path string, visit func(at string) error) (resolved string, firstErr error) {
 	at := "/"
 	rest := strings.Split(path, "/")

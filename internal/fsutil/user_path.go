@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// This file says what a path means that a user wrote: in a flag it is relative to the current folder, and in a
-// file to that file's base, such as the home. fsutil.SamePath compares two paths.
+// What a relative path means depends on where a user wrote it: in a flag it is relative to the current folder, and in a
+// file to that file's base, such as the home. SamePath compares two paths.
 //
 // Earlier releases found some paths elsewhere. What they found is still used while it exists, so that an upgrade never
 // moves a member to other data or another program.
@@ -53,7 +53,7 @@ func PathInFile(base, path string) FoundPath {
 	return FoundPath{Path: meant}
 }
 
-// PathInFileOrHere is InFile for a path that earlier releases looked for in the current folder. It stays as it is written
+// PathInFileOrHere is PathInFile for a path that earlier releases looked for in the current folder. It stays as it is written
 // if inUse is true of it.
 func PathInFileOrHere(base, path string, inUse func(path string) bool) FoundPath {
 	if path == "" || filepath.IsAbs(path) {
@@ -66,7 +66,7 @@ func PathInFileOrHere(base, path string, inUse func(path string) bool) FoundPath
 	return FoundPath{Path: meant}
 }
 
-// ProgramPath is InFileOrHere for a program. A bare name stays as it is, to be looked up in PATH.
+// ProgramPath is PathInFileOrHere for a program. A bare name stays as it is, to be looked up in PATH.
 func ProgramPath(base, path string) FoundPath {
 	if !strings.Contains(path, "/") {
 		return FoundPath{Path: path}

@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/hint"
 )
 
-// This file has the rules that all archives share, whether they hold a node's data, a chain snapshot or nodeos.
-// A file that nobody uses may be the one that mattered, so an archive with such a file is refused, unless it is junk.
+// A file in an archive that nobody uses may be the one that mattered, so such an archive is refused, unless the file is
+// junk. All archives share the rules in this file, whether they hold a node's data, a chain snapshot or nodeos.
 
 var (
 	junkFolder = regexp.MustCompile(`(^|/)(lost\+found|__MACOSX)/`)

@@ -1,6 +1,6 @@
 // Package inflate decompresses files within a memory limit. It detects the format from the content, never the name.
 //
-// It does not extract archives: a .tar.zst becomes a .tar.
+// It does not extract archives: a .tar.zst becomes a .tar. archives.go has the rules for those who do.
 package inflate
 
 import (

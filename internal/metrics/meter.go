@@ -6,10 +6,7 @@ import (
 	"time"
 )
 
-// This file counts latencies in buckets and events by name, without locks, so that a scrape cannot delay the lease.
-// It also formats durations and sizes for display.
-//
-// It is a leaf package, shared by node, cluster and api, which therefore do not depend on a metrics library.
+// A scrape must not delay the lease, so this file counts latencies in buckets and events by name without locks.
 
 // LatencyBuckets are the bucket bounds for local work, such as a signature or a small write.
 var LatencyBuckets = []time.Duration{

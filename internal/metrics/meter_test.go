@@ -27,7 +27,7 @@ func TestHistogram(t *testing.T) {
 	}
 }
 
-// TestTally counts concurrently: nothing is lost, and excess names are counted as Other.
+// TestTally counts concurrently: nothing is lost, and excess names are counted as OtherName.
 func TestTally(t *testing.T) {
 	var tally Tally
 	tally.Add("known", 0)

@@ -1,5 +1,6 @@
 // Package metrics declares Prometheus metrics and writes their values. The metrics reference is generated from the
-// declarations: see metricstest.
+// declarations: see metricstest. Start with metrics.go; counters.go has the histograms and tallies that hold values
+// between scrapes.
 package metrics
 
 import "github.com/prometheus/client_golang/prometheus"

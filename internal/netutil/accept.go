@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/logkey"
 )
 
-// This file keeps a listener open through failures that pass, such as a lack of file descriptors or memory.
-// Every accept loop uses it, including those of net/http, which retries only some of these failures.
+// Accepting a connection can fail for reasons that pass, such as a lack of file descriptors or memory, and net/http
+// retries only some of them. So every accept loop uses RetryingListener.
 
 const (
 	firstDelay = 5 * time.Millisecond

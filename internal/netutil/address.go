@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// This file compares network addresses by what they name. An address is host:port, optionally followed by one of
-// nodeos' suffixes, such as :blk. Comparing never blocks: only [Lookup] asks the system about names.
+// One address can be written in several ways, so this file compares addresses by what they name. An address is
+// host:port, optionally followed by one of nodeos' suffixes, such as :blk. Comparing never blocks: only [Lookup] asks
+// the system about names.
 
 // SplitAddress returns the host as written (with the brackets of an IPv6 address), the port, and what follows the port,
 // including its colon.
@@ -64,7 +65,7 @@ func Advertised(endpoint string) string {
 }
 
 // HostNames maps host names, in lower case and without a final dot, to their IP addresses. The key [ThisHost] has the
-// addresses of this host's interfaces. A nil Names still knows IP addresses and localhost.
+// addresses of this host's interfaces. A nil HostNames still knows IP addresses and localhost.
 type HostNames map[string][]netip.Addr
 
 // ThisHost stands for a wildcard host: an empty one, 0.0.0.0 or [::].
@@ -72,7 +73,7 @@ const ThisHost = ""
 
 var loopback = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
 
-// hostOf returns an address' host in the form of a key of Names.
+// hostOf returns an address' host in the form of a key of HostNames.
 func hostOf(address string) string {
 	host, _, _ := SplitAddress(address)
 	host = strings.ToLower(strings.Trim(host, "[]"))
@@ -141,10 +142,10 @@ func (n HostNames) Collide(a, b string) bool {
 	return n.Same(a, b) || (hasWildcard && samePort(a, b))
 }
 
-// SameAddress is [Names.Same] without any lookup.
+// SameAddress is [HostNames.Same] without any lookup.
 func SameAddress(a, b string) bool { return HostNames(nil).Same(a, b) }
 
-// ContainsAddress is [Names.Contains] without any lookup.
+// ContainsAddress is [HostNames.Contains] without any lookup.
 func ContainsAddress(list []string, address string) bool {
 	return HostNames(nil).Contains(list, address)
 }

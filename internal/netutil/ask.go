@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// This file puts a request to a list of members or servers, so that a silent one does not use up the others' time.
+// When a request is put to a list of members or servers, a silent one must not use up the others' time.
 //
-// InTurn has one request under way at a time. A Race overlaps them, and is only for requests that are safe to repeat.
-// Neither judges an answer: the caller leaves the loop when it has one that will do.
+// AskInTurn has one request under way at a time. An AskRace overlaps them, and is only for requests that are safe to
+// repeat. Neither judges an answer: the caller leaves the loop when it has one that will do.
 
 // AskLimits is the time that each member gets.
 type AskLimits struct {

@@ -1,5 +1,6 @@
 // Package redact masks private keys and tokens, which have fixed formats, and the exact values of a member's own
-// secrets. It cannot make arbitrary output safe: what jobs and hooks print is kept in by package private.
+// secrets. url.go makes URLs safe to print. It cannot make arbitrary output safe: what jobs and hooks print is kept in
+// by package private.
 //
 // A process serves one member, and has one redactor: see member.go. Apply Output to a message of nodeos before
 // truncating it. Text is the second line of defense, applied to the log, the raft log, gossip and the API.

@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// This file makes URLs safe to print. For object stores, use store.Mask, which keeps harmless parameters.
+// A URL can contain credentials. This file makes URLs safe to print. For object stores, use store.Mask, which keeps
+// harmless parameters.
 
 // HiddenURL replaces a URL of which no part is safe to print.
 const HiddenURL = "***"
 
-// URL returns the scheme, host and path of a well-formed URL, and Hidden for anything else, any part of which could be
+// URL returns the scheme, host and path of a well-formed URL, and HiddenURL for anything else, any part of which could be
 // secret. An @ after the host counts as malformed, since the apparent host may be the start of a login. A path
 // containing = is omitted, since it may be a query missing its ?.
 func URL(s string) string {
@@ -29,7 +30,7 @@ func URL(s string) string {
 }
 
 // URLLabel returns a URL without its login, query and fragment. The result is persisted to identify bootstraps and
-// downloads, so it must never change for a valid URL. Use Mask in errors.
+// downloads, so it must never change for a valid URL. Use URL in errors.
 func URLLabel(s string) string {
 	if u, err := url.Parse(s); strings.Contains(s, "@") && (err != nil || u.Opaque != "") {
 		return HiddenURL // it is unclear where the password ends

@@ -2,7 +2,7 @@ package security
 
 import "path/filepath"
 
-// This file names the private keys that package security keeps beside the configured ones while it replaces them.
+// While a private key is being replaced, other keys lie beside the configured one. This file names them.
 
 // NextKeyFile returns where the successor of a member's or the CA's key waits until it is put to use.
 func NextKeyFile(key string) string { return key + ".next" }

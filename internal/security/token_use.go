@@ -7,8 +7,6 @@ import (
 	"time"
 )
 
-// This file remembers which tokens a server has seen recently.
-
 // tokenUseRetention is long enough to cover a token that only a weekly script uses.
 const tokenUseRetention = 8 * 24 * time.Hour
 

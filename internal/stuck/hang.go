@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/proc"
 )
 
-// This file uses the kernel's counters to distinguish a nodeos that is working silently from one that hangs.
+// A nodeos that is working silently looks like one that hangs. This file tells them apart by the kernel's counters.
 
 // counters holds the kernel's totals for a process.
 type counters struct {

@@ -3,6 +3,8 @@
 //
 // Each call has a name, usually a path. Further calls of that name are held back while one is abandoned, so that
 // threads do not pile up, and Abandoned lists the names for an alert. Read Call first, then Try.
+//
+// A whole process can be stuck too: hang.go tells a nodeos that hangs from one that works silently.
 package stuck
 
 import (

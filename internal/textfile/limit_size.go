@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/hint"
 )
 
-// This file refuses text files that would exhaust memory, by their size before they are read.
-// docs/reference/limits.md lists the limits.
+// A huge file would exhaust memory, so it is refused by its size, before it is read. docs/reference/limits.md lists the
+// limits.
 
 // MaxSize is the size limit in bytes for text files without a stricter limit.
 const MaxSize = 16 << 20

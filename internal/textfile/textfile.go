@@ -1,7 +1,7 @@
-// Package textfile turns the bytes of a file that a person wrote into text, and deals with the characters that come with
-// text from a web page. Decode each input once, where it comes in. Begin with Decode; pasted.go has the rule for pasted
-// characters, and tidy.go prepares keys and certificates. No error quotes more than one character, which is never ASCII
-// text.
+// Package textfile turns the bytes of a file that a person wrote into text, and deals with the characters that come
+// with text from a web page. Decode each input once, where it comes in. Begin with Decode; pasted.go has the rule for
+// pasted characters, and tidy.go prepares keys and certificates. limit_size.go and limit_line.go refuse what would
+// exhaust memory. No error quotes more than one character, which is never ASCII text.
 package textfile
 
 import (

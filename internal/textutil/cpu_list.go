@@ -12,7 +12,7 @@ import (
 
 const maxCPUs = 1024 // the capacity of a unix.CPUSet
 
-// ErrCPUList is returned by Parse.
+// ErrCPUList is returned by ParseCPUList.
 var ErrCPUList = errors.New(`must be a CPU's number, such as 1, or a list, such as "2-3,8"`)
 
 // ParseCPUList returns the CPUs of a list.

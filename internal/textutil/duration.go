@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// This file parses every duration that a user writes: in config.toml, job files, flags and requests.
+// A duration must mean the same wherever a user writes it: in config.toml, job files, flags and requests. So all of
+// them go through ParseDuration.
 
 var daysOrWeeks = regexp.MustCompile(`^(\d{1,9})([dw])(\d.*)?$`)
 

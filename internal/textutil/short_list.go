@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// This file names the first entries of a list in a message, and says how many it leaves out.
+// A list can be too long for a message. This file names its first entries, and says how many it leaves out.
 
 // ShortList returns up to limit names, such as "a, b and 3 more".
 func ShortList(names []string, limit int) string { return ShortListOf(names, limit, len(names)) }
 
-// ShortListOf is like Join, for names that are themselves only the first of total.
+// ShortListOf is like ShortList, for names that are themselves only the first of total.
 func ShortListOf(names []string, limit, total int) string {
 	shown := names[:min(len(names), limit)]
 	text := strings.Join(shown, ", ")

@@ -6,9 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// This file encodes JSON whose bytes are hashed or compared between versions. It differs from encoding/json
-// only for a byte that is not UTF-8: that becomes the escape \ufffd, as it did before Go 1.27, not the character
-// itself.
+// JSON that is hashed or compared between versions must keep its bytes. StableJSON differs from encoding/json only for
+// a byte that is not UTF-8: that becomes the escape \ufffd, as it did before Go 1.27, not the character itself.
 
 var stableStrings = jsonv2.WithMarshalers(jsonv2.MarshalFunc(func(s string) ([]byte, error) {
 	return AppendStableJSONString(nil, []byte(s)), nil

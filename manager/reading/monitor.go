@@ -13,8 +13,8 @@ import (
 	"roundtable/internal/panics"
 )
 
-// This file provides the routes, alerts and metrics for readers. The alerts derive from the members' reports, so
-// all members raise the same ones. The metrics cover only the local reader.
+// The files monitor*.go provide the routes, alerts and metrics for readers. All members must raise the same alerts, so
+// these derive from the members' reports. The metrics cover only the local reader.
 
 // memberTimeout limits a request to another member. It is shorter than the client's timeout.
 const memberTimeout = 3 * time.Second

@@ -1,6 +1,7 @@
 // Package reading is the manager's side of a reader (docs/design/reader.md). It supervises the child process that does
 // the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot keep up, and
-// makes the node replay blocks to fill gaps.
+// makes the node replay blocks to fill gaps. Start with reading.go; monitor.go has the readers' routes, alerts and
+// metrics.
 //
 // Nothing here blocks the manager: the child has its own goroutines, and other goroutines only read its last status.
 package reading

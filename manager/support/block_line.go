@@ -5,8 +5,8 @@ import (
 	"roundtable/node"
 )
 
-// This file recognizes the line that nodeos logs for each block. There are two a second, so whatever keeps or
-// shows a member's log must treat them separately.
+// nodeos logs a line for each block, two a second, so whatever keeps or shows a member's log must treat those lines
+// separately.
 
 // IsBlockLine reports whether a line is nodeos' `Produced block` or `Received block`.
 func IsBlockLine(l wire.LogLine) bool {

@@ -18,8 +18,9 @@ import (
 	"roundtable/node"
 )
 
-// This file asks chain APIs outside the cluster whether the chain is running and contains our nodes' blocks. The
-// answers are advisory: they feed alerts and statistics, never decisions about the lease.
+// Our own nodes cannot tell whether the rest of the network sees their blocks. This file asks chain APIs outside the
+// cluster whether the chain is running and contains them. The answers are advisory: they feed alerts and statistics,
+// never decisions about the lease.
 
 const (
 	pollInterval   = 7 * time.Second // not a multiple of 6 s: a window's last block is often orphaned
@@ -34,7 +35,7 @@ type OutsideWatcher struct {
 	latest atomic.Pointer[pollSummary]
 }
 
-// NewOutsideWatcher returns a Watcher, which does nothing without URLs.
+// NewOutsideWatcher returns an OutsideWatcher, which does nothing without URLs.
 func NewOutsideWatcher(urls []string, now func() time.Time) *OutsideWatcher {
 	w := &OutsideWatcher{urls: urls, now: now}
 	w.latest.Store(&pollSummary{})

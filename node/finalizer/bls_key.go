@@ -10,7 +10,7 @@ import (
 	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
 )
 
-// This file generates the keys that nodes use to vote on block finality.
+// Nodes vote on the finality of blocks with BLS keys. This file generates them, and bls_key_parse.go parses them.
 
 // KeyPair is a node's BLS12-381 voting key, in the formats that nodeos reads.
 type KeyPair struct {

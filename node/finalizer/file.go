@@ -1,6 +1,7 @@
 // Package finalizer ties a finalizer key to one host. It manages the file with the host's own key (file.go) and the
 // record of which keys the node may use (standing.go), and reads from the chain whether a key is in use elsewhere
-// (watch.go) or registered (registered.go). It never starts a node, and its errors contain no private key.
+// (watch.go) or registered (registered.go). bls_key.go generates keys. It never starts a node, and its errors contain
+// no private key.
 package finalizer
 
 import (

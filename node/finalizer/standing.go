@@ -27,7 +27,7 @@ const (
 // Usable reports whether the node may be started with the key.
 func (s KeyStatus) Usable() bool { return s == Free || s == Own }
 
-// InUseHint says what an operator can do about a key that is Taken. all lists the keys in the member's configuration.
+// InUseHint says what an operator can do about a key that is InUse. all lists the keys in the member's configuration.
 func InUseHint(home, key string, all []string) string {
 	text := "delete its line from your " + Source(home, key)
 	if !slices.ContainsFunc(all, func(other string) bool { return other != key && StatusOf(home, other) != InUse }) {

@@ -164,7 +164,7 @@ type Watch struct {
 	activity    keyActivity // what the newest sample showed
 }
 
-// Observe adds a sample. It returns Taken if another node votes with the key, Free if none does, and Unknown if it is
+// Observe adds a sample. It returns InUse if another node votes with the key, Free if none does, and Unknown if it is
 // too early to tell.
 func (w *Watch) Observe(key string, s Sample) KeyStatus {
 	previous := w.lastInSync

@@ -1,7 +1,7 @@
 package gate
 
-// This file names the nodeos log messages that production depends on. The gate and the node package's log parser
-// read them, and node.CheckProgram looks for them.
+// Production depends on the wording of some of nodeos' log messages. The gate and the node package's log parser read
+// them, and node.CheckProgram looks for them.
 
 // Message prefixes.
 const (

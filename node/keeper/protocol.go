@@ -4,7 +4,8 @@
 // starts nodeos when the manager asks, and keeps the node's pipes open. When the manager exits, the keeper drains them
 // until a new manager adopts the node. It makes no production decisions, and writes no files.
 //
-// Read keeper.go for the keeper's side, and link.go for the manager's.
+// Read keeper.go for the keeper's side, and link.go for the manager's. wrapper.go finds a nodeos that a wrapper
+// started.
 //
 // Tags like [L10] refer to the rules in docs/design/lease.md.
 package keeper

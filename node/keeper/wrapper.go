@@ -16,8 +16,8 @@ import (
 	"roundtable/internal/proc"
 )
 
-// This file finds and signals nodeos when our child is a wrapper that does not exec it. A signal to such a
-// wrapper would terminate only the wrapper, and nodeos would then be killed with its process group.
+// Our child may be a wrapper that does not exec nodeos. A signal would terminate only the wrapper, and nodeos would
+// then be killed with its process group. So this file finds nodeos, and signals it directly.
 
 // FindWrappedNode returns the process that has the state database open: the child itself, or one that it started. It returns 0
 // early during startup, and for a nodeos that runs elsewhere, as in a container.

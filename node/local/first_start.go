@@ -17,9 +17,9 @@ import (
 	"roundtable/node"
 )
 
-// This file decides when a member created by init --start is ready for the first time. Until then a file marks
-// its home, and init may recreate the home. The manager also removes the marker, since the operator does not have to
-// wait for init to finish.
+// init may recreate the home of a member that init --start created, but only until that member is ready for the first
+// time. Until then a file marks the home. The manager also removes the marker, since the operator does not have to wait
+// for init to finish.
 
 // The files of a home that has never been ready.
 const (

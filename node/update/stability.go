@@ -25,7 +25,7 @@ const stabilityFile = "stability"
 const (
 	// crashReportWindow is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashReportWindow = time.Hour
-	// readyReportWindow is how long ProvenAt is reported after a node proves stable. A waiting operation derives its
+	// readyReportWindow is how long LastStableAt is reported after a node proves stable. A waiting operation derives its
 	// deadline from that time.
 	readyReportWindow = 5 * time.Minute
 )
@@ -37,7 +37,7 @@ type runRecord struct {
 	LastStableAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which counts as proven
 
 	Program           program `json:"program,omitzero"`        // the program that Setup ran
-	LastStableProgram program `json:"proven_program,omitzero"` // the program that Proven ran
+	LastStableProgram program `json:"proven_program,omitzero"` // the program that LastStable ran
 	ExePath           string  `json:"exe_path,omitempty"`      // executable of the last running nodeos
 
 	// Tried is the last setup that signed a window of blocks, or was exempt from doing so. Untried is set while the

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file gives a folder a file system of its own, whose power a test can cut. Unlike a killed process, a cut
-// loses the page cache: only what was synced is sure to be there afterwards. It needs root and loop devices.
+// Killing a process does not lose the page cache, as a power cut does. So a Disk gives a folder a file system of its
+// own, whose power a test can cut: only what was synced is sure to be there afterwards. It needs root and loop devices.
 
 const diskSize = 16 << 30 // the image is sparse
 

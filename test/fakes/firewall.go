@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// This file is a TCP proxy on loopback that can forget its connections, as a firewall or NAT does. It is for tests only.
+// A firewall or NAT can forget a connection. A Firewall is a TCP proxy on loopback that does the same.
 
 // Firewall passes connections on to one address.
 type Firewall struct {

@@ -16,8 +16,9 @@ import (
 	"roundtable/chain/k1"
 )
 
-// This file provides tests with a stand-in for keosd: the two requests of the wallet protocol that sign blocks, on TCP or a unix socket,
-// with wallets that lock as Spring's do (plugins/wallet_plugin/wallet_manager.cpp) and errors in the form of its http_plugin.
+// Keosd stands in for keosd. It serves the two requests of the wallet protocol that sign blocks, on TCP or a unix
+// socket, with wallets that lock as Spring's do (plugins/wallet_plugin/wallet_manager.cpp) and errors in the form of
+// its http_plugin.
 
 // Keosd is a keosd. Its exported methods are what operators do with cleos, and what happens to machines.
 type Keosd struct {

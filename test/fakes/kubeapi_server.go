@@ -16,7 +16,8 @@ import (
 	"roundtable/internal/kube"
 )
 
-// This file is a stand-in for the part of Kubernetes' API that reads ConfigMaps. Tests in test/kubernetes hold the same client to a real API server.
+// KubeAPI stands in for the part of Kubernetes' API that reads ConfigMaps. Tests in test/kubernetes hold the same
+// client to a real API server.
 
 // KubeAPI has one ConfigMap, prod/nodeos.
 type KubeAPI struct {

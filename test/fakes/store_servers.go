@@ -24,9 +24,9 @@ import (
 	"roundtable/test/kit"
 )
 
-// This file installs and starts the real servers used by tests of repositories: versitygw for S3, and fake-gcs-server for Google
-// Storage. They can be killed and restarted with the same address and data. It is for tests only, and ends no process that it did not start.
-// The Makefile defines the versions.
+// Tests of repositories use real servers: versitygw for S3, and fake-gcs-server for Google Storage. This file installs
+// and starts them. They can be killed and restarted with the same address and data. It ends no process that it did not
+// start. The Makefile defines the versions.
 
 // The root user of an S3 server.
 const (

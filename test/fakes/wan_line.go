@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// This file connects network namespaces by a simulated line with a rate, a delay and a buffer. The kernel's own TCP
-// runs over it. It is for tests and benchmarks, and needs root and ip, but no netem. Read line.go first.
+// Loopback is nothing like a line between sites. A Line connects network namespaces (wan_host.go) with a rate, a delay
+// and a buffer, and the kernel's own TCP runs over it. It needs root and ip, but no netem.
 
 // LineConfig describes a line. Both directions are alike, and independent.
 type LineConfig struct {

@@ -35,7 +35,7 @@ func WriteFile[C FileContent](t TB, path string, content C) string {
 	return path
 }
 
-// WriteFileMode is Write that also sets the file's mode, whatever the umask. Use it for programs: it keeps this process
+// WriteFileMode is WriteFile that also sets the file's mode, whatever the umask. Use it for programs: it keeps this process
 // from forking meanwhile, because a child would hold the file open until its exec, and running the program would fail
 // with ETXTBSY.
 func WriteFileMode[C FileContent](t TB, path string, content C, mode fs.FileMode) string {
@@ -46,7 +46,7 @@ func WriteFileMode[C FileContent](t TB, path string, content C, mode fs.FileMode
 	return path
 }
 
-// CopyFile writes the content of one file to another, as Write does.
+// CopyFile writes the content of one file to another, as WriteFile does.
 func CopyFile(t TB, from, to string) {
 	t.Helper()
 	WriteFile(t, to, ReadFile(t, from))

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// This file waits for a condition in tests, and reports the last observed state if it never holds.
+// A wait that times out must say what it saw, so these functions report the last observed state.
 //
-// The condition runs on the caller's goroutine, and is always checked once more after the limit has passed, so a
-// pause of the test's process cannot fail a wait. Inside a testing/synctest bubble, limits are in virtual time.
+// The condition runs on the caller's goroutine, and is always checked once more after the limit has passed, so a pause
+// of the test's process cannot fail a wait. Inside a testing/synctest bubble, limits are in virtual time.
 
 // The bounds of the interval between two checks.
 const (
@@ -48,13 +48,13 @@ func AwaitEqual[T comparable](t PollTB, limit time.Duration, what string, observ
 	AwaitValue(t, limit, fmt.Sprintf("%s (want %+v)", what, want), observe, func(got T) bool { return got == want })
 }
 
-// AwaitTrue waits for a condition that has no state worth printing. Prefer Until, Value or Equal.
+// AwaitTrue waits for a condition that has no state worth printing. Prefer Await, AwaitValue or AwaitEqual.
 func AwaitTrue(t PollTB, limit time.Duration, what string, cond func() bool) {
 	t.Helper()
 	Await(t, limit, what, func() error { return asError(cond()) })
 }
 
-// AwaitWatched is Value for a source that announces its changes: watch returns the state, and a channel that is closed or
+// AwaitWatched is AwaitValue for a source that announces its changes: watch returns the state, and a channel that is closed or
 // receives when the state changes.
 func AwaitWatched[T any](t PollTB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
 	t.Helper()
@@ -77,7 +77,7 @@ func AwaitWatched[T any](t PollTB, limit time.Duration, what string, watch func(
 	}
 }
 
-// WaitFor is Until for callers that must not end the test, such as other goroutines. Its error wraps the last one.
+// WaitFor is Await for callers that must not end the test, such as other goroutines. Its error wraps the last one.
 func WaitFor(limit time.Duration, what string, check func() error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()

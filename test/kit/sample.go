@@ -6,7 +6,8 @@ import (
 	"os"
 )
 
-// This file lets an exhaustive test run a part of its cases. Samples with consecutive numbers cover all cases.
+// An exhaustive test can take too long for every run, so it may run a sample of its cases. Samples with consecutive
+// numbers cover all cases.
 
 // SampleVariable selects a sample: with 7/5, a test runs sample 7 of one case in 5. If it is empty, all cases run.
 const SampleVariable = "ROUNDTABLE_TEST_SAMPLE"
@@ -21,7 +22,7 @@ type SampleTB interface {
 	Fatalf(format string, args ...any)
 }
 
-// Sample returns the cases that Variable selects, and logs how many they are. what names the cases, in the plural.
+// Sample returns the cases that SampleVariable selects, and logs how many they are. what names the cases, in the plural.
 func Sample[C any](t SampleTB, what string, cases []C) []C {
 	t.Helper()
 	text := os.Getenv(SampleVariable)
@@ -37,7 +38,7 @@ func Sample[C any](t SampleTB, what string, cases []C) []C {
 	return picked
 }
 
-// SampleRange is Of for the numbers from 0 to n-1.
+// SampleRange is Sample for the numbers from 0 to n-1.
 func SampleRange(t SampleTB, what string, n int) []int {
 	t.Helper()
 	numbers := make([]int, n)

@@ -5,15 +5,15 @@ import (
 	"strconv"
 )
 
-// This file provides the seed of tests that draw random numbers. It is fixed unless ROUNDTABLE_TEST_SEED names
-// another, so that the same commit gives the same result.
+// The same commit must give the same result, so the seed of tests that draw random numbers is fixed, unless
+// ROUNDTABLE_TEST_SEED names another.
 //
 // Programs that a test starts inherit the variable and ignore it: their configuration has no section "test".
 
-// SeedVariable is the environment variable that overrides Default.
+// SeedVariable is the environment variable that overrides DefaultSeed.
 const SeedVariable = "ROUNDTABLE_TEST_SEED"
 
-// DefaultSeed is the seed when Variable is unset or empty.
+// DefaultSeed is the seed when SeedVariable is unset or empty.
 const DefaultSeed = 1
 
 // SeedTB is the part of testing.TB that this package needs.

@@ -42,7 +42,7 @@ type Plan struct {
 }
 
 // Choose returns what a node starts from: its own state, otherwise a source that an operator has just configured,
-// otherwise the newest source that preserves its history (see package nodehistory). Not even a new source may cost the
+// otherwise the newest source that preserves its history (see nodefiles.History). Not even a new source may cost the
 // node a block log that one of its own snapshots continues.
 func Choose(f Facts) Plan {
 	if f.State == Good {

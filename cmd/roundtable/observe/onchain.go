@@ -12,8 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// This file asks a third-party chain API whether a producer signed its last window. It needs no manager, and
-// sends few enough requests for a distant, rate-limited API.
+// Without a manager or a node, only a third-party chain API can tell whether a producer signed its last window. Such an
+// API may be distant and rate-limited, so this file asks it with few requests.
 
 const (
 	maxChainHeadAge = 30 * time.Second // each absent producer leaves a gap of 6 s

@@ -14,7 +14,8 @@ import (
 	"roundtable/node/update"
 )
 
-// This file finds what a manager would share with the other instances on its host: ports, data or a user.
+// Several instances can run on one host. This file finds what a manager would share with the others: ports, data or a
+// user.
 
 // Neighbor is another instance on this host, running or not.
 type Neighbor struct {

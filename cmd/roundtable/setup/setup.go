@@ -1,5 +1,6 @@
 // Package setup creates the homes of managers, for roundtable init and attach: configuration, certificates, tokens and
-// keys. It is safe to run again after an interruption, because config.toml is written last.
+// keys. It is safe to run again after an interruption, because config.toml is written last. Start with setup.go;
+// neighbor.go finds the other instances on the host.
 package setup
 
 import (

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/fsutil"
 )
 
-// This file prevents two readers from using the same folder.
+// Two readers must not use the same folder, so each locks its own.
 
 // ErrLocked means that another process has the lock.
 var ErrLocked = errors.New("another reader is using it")

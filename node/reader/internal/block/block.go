@@ -1,4 +1,5 @@
-// Package block defines the block type shared by the reader's components.
+// Package block defines the block type shared by the reader's components (block.go), and converts a block to JSON
+// (json.go).
 package block
 
 import (

@@ -12,10 +12,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// This file converts an encoded block to protobuf's standard JSON.
-//
-// It replaces protojson, which needs a decoded message, is several times slower, and deliberately varies its whitespace
-// between builds. Here fields are ordered by number, with no whitespace.
+// protojson needs a decoded message, is several times slower, and deliberately varies its whitespace between builds. So
+// this file converts an encoded block to protobuf's standard JSON itself. Fields are ordered by number, with no
+// whitespace.
 
 // AppendJSON appends an encoded sf.antelope.type.v1.Block to dst as one line of JSON, without a newline. Unknown fields are
 // omitted.

@@ -10,8 +10,8 @@ import (
 	"roundtable/node/tx"
 )
 
-// This file generates deep-mind output for a chain without forks, for tests that must restart nodeos at any
-// block or need blocks of a certain size. Tests of the decoder itself use recordings.
+// Recordings do not serve tests that must restart nodeos at any block or need blocks of a certain size. For those, this
+// file generates deep-mind output for a chain without forks. Tests of the decoder itself use recordings.
 
 // FinalityLag is how far the last irreversible block trails the head.
 const FinalityLag = 2

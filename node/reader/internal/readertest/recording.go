@@ -1,5 +1,5 @@
-// Package readertest supports the reader's tests: it opens deep-mind recordings, decodes them, and compares blocks
-// with a reference.
+// Package readertest supports the reader's tests: it opens deep-mind recordings, decodes them, and compares blocks with
+// a reference. generated_chain.go makes up deep-mind output where a recording will not do.
 package readertest
 
 import (

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// This file writes the protobuf wire format directly, because with generated types a decoder spends most of its
-// time building messages.
+// With generated types, a decoder spends most of its time building messages. So a Writer writes the protobuf wire
+// format directly.
 
 // Field is a field's number.
 type Field = protowire.Number
