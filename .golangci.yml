@@ -60,10 +60,23 @@ linters:
           msg: use internal/child
   exclusions:
     rules:
-      # Lines have 120 columns in new packages, and at most 160 in those that were rewrapped.
-      - path-except: (^|/)internal/|^api/(client|status|wire)/|^drill/stall/|^test/(ci|files|poll|seed)/
+      # Lines have 120 columns in the packages of the first rule, and at most 160 in those of the second.
+      - path-except: "\
+          ^api/(alert|blocktime|client|status|wire)/|\
+          ^backup/(nodedata|runner/startplan)/|\
+          ^chain/([^/]+$|(authority|nodeargs|nodefiles|snapshotfile)/)|\
+          ^cluster/(hostloss|serving|sharedconf)/|\
+          ^cmd/roundtable/(backfill|doctor|exit|setup|target|term|transfer|view)/|\
+          ^config/secrets/|\
+          ^drill/(checker|stall)/|\
+          ^internal/(backoff|child|difference|due|fsutil|hint|inflate|instance|logkey|metrics|netfault|netutil)/|\
+          ^internal/(notify|panics|private|proc|redact|stuck|textfile|textutil|tomlfile)/|\
+          ^jobs/|\
+          ^manager/(lastresort|reading|support)/|\
+          ^node/(attach/shell|finalizer|keeper|reader/internal|reader/storemark|source)/|\
+          ^test/(ci|kit)/"
         linters: [lll]
-      - path-except: ^(api|attach|cmd/roundtable|manager/announce|publicapi|web)/
+      - path-except: ^(api|cluster/health|cmd/roundtable|manager/(announce|watchdog))/|^node/attach/[^/]+$
         text: line-length-limit
       # Users' backup keys are X25519, and the reader's stored files use S2.
       - linters: [staticcheck]
@@ -76,7 +89,7 @@ linters:
       - path: (_test\.go|test/|clustertest/)
         text: time\.Sleep
       # The stand-in, the baseline and tests stay independent of the code that they check.
-      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/(fsutil|child)/
+      - path: _test\.go|^test/|^cmd/simnodeos/|^drill/standin/|^internal/(fsutil|child)/
         text: use internal/(fsutil|child)
       - path: node/node_helpers_test\.go # a fake nodeos: it prints
         linters: [forbidigo]

@@ -17,10 +17,6 @@ const (
 	manifestsPrefix = "manifests/"
 	summariesPrefix = "summaries/"
 	clockPrefix     = "clock/"
-
-	// CheckAt is the prefix that store.Check writes under. Objects left there because the store forbids deletion are
-	// not part of a repository.
-	CheckAt = CheckObjectPrefix
 )
 
 func numberedName(prefix, id string, number uint32) string {

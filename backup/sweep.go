@@ -162,7 +162,7 @@ func (s *sweep) readStoreTime(ctx context.Context) error {
 // dropTestObjects deletes what interrupted tests of the store have left. On error they stay for the next sweep.
 func (s *sweep) dropTestObjects(ctx context.Context) {
 	var names []string
-	for o, err := range s.r.store.List(ctx, CheckAt) {
+	for o, err := range s.r.store.List(ctx, CheckObjectPrefix) {
 		if err != nil {
 			return
 		}

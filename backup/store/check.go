@@ -70,7 +70,7 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 	}
 	var own *backup.Object
 	var others []backup.Object
-	for o, err := range b.List(ctx, backup.CheckAt) {
+	for o, err := range b.List(ctx, backup.CheckObjectPrefix) {
 		if err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 	}
 	if own == nil {
 		return nil, problem(Wrong, errors.New("the new object is missing from the listing"), "%s: list %s",
-			b.url, backup.CheckAt)
+			b.url, backup.CheckObjectPrefix)
 	}
 	for _, o := range others {
 		old := own.Modified.Sub(o.Modified) > backup.CheckObjectAbandonedAfter

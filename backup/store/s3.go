@@ -59,7 +59,7 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 		s.ContinueHeaderThresholdBytes = 64 << 10
 	})
 	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")),
-		probePrefix: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
+		probePrefix: prefix + backup.CheckObjectPrefix, choosing: make(chan struct{}, 1)}
 	if conditions, err := strconv.ParseBool(q.Get("conditional_writes")); err == nil && !conditions {
 		bucket.guard.Store(int32(guardUnknown))
 	}

@@ -7,19 +7,15 @@ import (
 	"time"
 )
 
-const excuseMs = time.Millisecond
-
-var excuseStart = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-
-func period(from, to time.Duration) Period { return Period{excuseStart.Add(from), excuseStart.Add(to)} }
+func period(from, to time.Duration) Period { return Period{start.Add(from), start.Add(to)} }
 
 func stalled(from, to time.Duration) Stall {
-	return Stall{"CPU 0", excuseStart.Add(from), excuseStart.Add(to)}
+	return Stall{"CPU 0", start.Add(from), start.Add(to)}
 }
 
 func TestAftermathGrowsWithTheStall(t *testing.T) {
-	first := slotAt(excuseStart)
-	for length, last := range map[time.Duration]uint64{300 * excuseMs: 2, 449 * excuseMs: 2, 450 * excuseMs: 4, 999 * excuseMs: 5, 1000 * excuseMs: 11} {
+	first := slotAt(start)
+	for length, last := range map[time.Duration]uint64{300 * ms: 2, 449 * ms: 2, 450 * ms: 4, 999 * ms: 5, 1000 * ms: 11} {
 		covered := slices.DeleteFunc(Range(first-20, first+40), func(slot uint64) bool {
 			return !stalled(0, length).Covers(slot)
 		})
@@ -30,8 +26,8 @@ func TestAftermathGrowsWithTheStall(t *testing.T) {
 }
 
 func TestSlots(t *testing.T) {
-	s := slotAt(excuseStart)
-	short := []Stall{stalled(0, 300*excuseMs)} // covers s to s+2
+	s := slotAt(start)
+	short := []Stall{stalled(0, 300*ms)} // covers s to s+2
 	for name, c := range map[string]struct {
 		missed, watched []uint64
 		limit           int
@@ -57,20 +53,20 @@ func TestSlots(t *testing.T) {
 }
 
 func TestEvent(t *testing.T) {
-	short := []Stall{stalled(0, 300*excuseMs)} // reaches to 1300 ms
+	short := []Stall{stalled(0, 300*ms)} // reaches to 1300 ms
 	minute := period(-time.Second, time.Minute)
 	for name, c := range map[string]struct {
 		event, watched Period
 		want           Verdict
 	}{
-		"in the stall":         {At(excuseStart.Add(100 * excuseMs)), minute, Excused},
-		"in the aftermath":     {At(excuseStart.Add(1300 * excuseMs)), minute, Excused},
-		"after the aftermath":  {period(1301*excuseMs, time.Minute), minute, Failed},
-		"before the stall":     {period(-time.Second, -excuseMs), minute, Failed},
+		"in the stall":         {At(start.Add(100 * ms)), minute, Excused},
+		"in the aftermath":     {At(start.Add(1300 * ms)), minute, Excused},
+		"after the aftermath":  {period(1301*ms, time.Minute), minute, Failed},
+		"before the stall":     {period(-time.Second, -ms), minute, Failed},
 		"around the stall":     {period(-time.Second, 2*time.Second), minute, Excused},
-		"mostly in the stall":  {At(excuseStart), period(0, 2*time.Second), NotJudged},
-		"nothing was watched":  {At(excuseStart), At(excuseStart), NotJudged},
-		"overloaded elsewhere": {At(excuseStart.Add(2 * time.Second)), period(0, 2*time.Second), Failed},
+		"mostly in the stall":  {At(start), period(0, 2*time.Second), NotJudged},
+		"nothing was watched":  {At(start), At(start), NotJudged},
+		"overloaded elsewhere": {At(start.Add(2 * time.Second)), period(0, 2*time.Second), Failed},
 	} {
 		if r := Event(c.event, c.watched, short); r.Verdict != c.want {
 			t.Errorf("%s: %v, want %v", name, r, c.want)
@@ -79,9 +75,9 @@ func TestEvent(t *testing.T) {
 }
 
 func TestCoveredTimeCountsOverlapsOnce(t *testing.T) {
-	stalls := []Stall{stalled(9*time.Second, 9300*excuseMs), stalled(500*excuseMs, 800*excuseMs), stalled(-time.Second, -700*excuseMs),
-		stalled(0, 300*excuseMs), stalled(time.Minute, 2*time.Minute)}
-	if got := CoveredTime(period(0, 10*time.Second), stalls); got != 2800*excuseMs {
+	stalls := []Stall{stalled(9*time.Second, 9300*ms), stalled(500*ms, 800*ms), stalled(-time.Second, -700*ms),
+		stalled(0, 300*ms), stalled(time.Minute, 2*time.Minute)}
+	if got := CoveredTime(period(0, 10*time.Second), stalls); got != 2800*ms {
 		t.Errorf("got %v, want 2.8s", got)
 	}
 }

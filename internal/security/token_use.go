@@ -10,7 +10,7 @@ import (
 // tokenUseRetention is long enough to cover a token that only a weekly script uses.
 const tokenUseRetention = 8 * 24 * time.Hour
 
-// TokenUses is safe for concurrent use. Its zero value is empty.
+// TokenUses remembers which tokens a server has seen recently. It is safe for concurrent use. Its zero value is empty.
 type TokenUses struct {
 	mu   sync.Mutex
 	used map[string]time.Time

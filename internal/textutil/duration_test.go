@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestDurationParse(t *testing.T) {
+func TestParseDuration(t *testing.T) {
 	const day = 24 * time.Hour
 	for text, want := range map[string]time.Duration{
 		"0": 0, "300ms": 300 * time.Millisecond, "1.5h": 90 * time.Minute, "-1s": -time.Second, "720h": 30 * day,

@@ -131,7 +131,7 @@ func (b *sandbox) proved(swept bool) {
 		return
 	}
 	for _, name := range objects(b.T, w.List(ctx, "")) {
-		if !w.read[name] && !strings.HasPrefix(name, backup.CheckAt) { // a sweep spares those for an hour
+		if !w.read[name] && !strings.HasPrefix(name, backup.CheckObjectPrefix) { // a sweep spares those for an hour
 			b.T.Errorf("garbage: no backup needs %s", name)
 		}
 	}

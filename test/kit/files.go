@@ -9,12 +9,6 @@ import (
 
 // This file reads and writes files in tests. Every function ends the test on an error.
 
-// TB is the part of testing.TB that this package needs. *rapid.T implements it too.
-type TB interface {
-	Helper()
-	Fatal(args ...any)
-}
-
 // FileContent is a file's content as text or bytes.
 type FileContent interface{ ~string | ~[]byte }
 
@@ -107,6 +101,6 @@ func walk(t TB, dir string, visit func(name string, entry fs.DirEntry)) {
 func must(t TB, err error) {
 	t.Helper()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v", err)
 	}
 }

@@ -34,11 +34,6 @@ func TestWriteAndReadATree(t *testing.T) {
 	}
 }
 
-type recorder struct{ failed bool }
-
-func (*recorder) Helper()        {}
-func (r *recorder) Fatal(...any) { r.failed = true }
-
 func TestAMissingFolderIsNotAnEmptyOne(t *testing.T) {
 	r := &recorder{}
 	if FileTree(r, filepath.Join(t.TempDir(), "missing")); !r.failed {

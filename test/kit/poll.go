@@ -18,14 +18,8 @@ const (
 	maxInterval = 20 * time.Millisecond
 )
 
-// PollTB is the part of testing.TB that this package needs. *rapid.T implements it too.
-type PollTB interface {
-	Helper()
-	Fatalf(format string, args ...any)
-}
-
 // Await waits until check returns nil. Otherwise it ends the test with the last error, which should describe the state.
-func Await(t PollTB, limit time.Duration, what string, check func() error) {
+func Await(t TB, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	if err := WaitFor(limit, what, check); err != nil {
 		t.Fatalf("%v", err)
@@ -33,7 +27,7 @@ func Await(t PollTB, limit time.Duration, what string, check func() error) {
 }
 
 // AwaitValue waits until ok accepts what observe returns, and returns that value. Otherwise it ends the test with the last.
-func AwaitValue[T any](t PollTB, limit time.Duration, what string, observe func() T, ok func(T) bool) T {
+func AwaitValue[T any](t TB, limit time.Duration, what string, observe func() T, ok func(T) bool) T {
 	t.Helper()
 	var last T
 	if WaitFor(limit, what, func() error { last = observe(); return asError(ok(last)) }) != nil {
@@ -43,20 +37,20 @@ func AwaitValue[T any](t PollTB, limit time.Duration, what string, observe func(
 }
 
 // AwaitEqual waits until observe returns want.
-func AwaitEqual[T comparable](t PollTB, limit time.Duration, what string, observe func() T, want T) {
+func AwaitEqual[T comparable](t TB, limit time.Duration, what string, observe func() T, want T) {
 	t.Helper()
 	AwaitValue(t, limit, fmt.Sprintf("%s (want %+v)", what, want), observe, func(got T) bool { return got == want })
 }
 
 // AwaitTrue waits for a condition that has no state worth printing. Prefer Await, AwaitValue or AwaitEqual.
-func AwaitTrue(t PollTB, limit time.Duration, what string, cond func() bool) {
+func AwaitTrue(t TB, limit time.Duration, what string, cond func() bool) {
 	t.Helper()
 	Await(t, limit, what, func() error { return asError(cond()) })
 }
 
 // AwaitWatched is AwaitValue for a source that announces its changes: watch returns the state, and a channel that is closed or
 // receives when the state changes.
-func AwaitWatched[T any](t PollTB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
+func AwaitWatched[T any](t TB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
 	t.Helper()
 	timer := time.NewTimer(limit)
 	defer timer.Stop()

@@ -9,14 +9,9 @@ import (
 	"time"
 )
 
-type pollRecorder struct{ failure string }
-
-func (*pollRecorder) Helper()                             {}
-func (r *pollRecorder) Fatalf(format string, args ...any) { r.failure = fmt.Sprintf(format, args...) }
-
 // waits has each function wait up to 5 s until seconds returns want.
-var waits = map[string]func(t PollTB, seconds func() int, want int){
-	"Until": func(t PollTB, seconds func() int, want int) {
+var waits = map[string]func(t TB, seconds func() int, want int){
+	"Await": func(t TB, seconds func() int, want int) {
 		Await(t, 5*time.Second, "the clock", func() error {
 			if seconds() != want {
 				return fmt.Errorf("last observed: %d", seconds())
@@ -24,11 +19,11 @@ var waits = map[string]func(t PollTB, seconds func() int, want int){
 			return nil
 		})
 	},
-	"Value": func(t PollTB, seconds func() int, want int) {
+	"AwaitValue": func(t TB, seconds func() int, want int) {
 		AwaitValue(t, 5*time.Second, "the clock", seconds, func(n int) bool { return n == want })
 	},
-	"Equal": func(t PollTB, seconds func() int, want int) { AwaitEqual(t, 5*time.Second, "the clock", seconds, want) },
-	"Watch": func(t PollTB, seconds func() int, want int) {
+	"AwaitEqual": func(t TB, seconds func() int, want int) { AwaitEqual(t, 5*time.Second, "the clock", seconds, want) },
+	"AwaitWatched": func(t TB, seconds func() int, want int) {
 		AwaitWatched(t, 5*time.Second, "the clock", func() (int, <-chan struct{}) {
 			changed := make(chan struct{})
 			time.AfterFunc(time.Second, func() { close(changed) })
@@ -44,7 +39,7 @@ func TestWaits(t *testing.T) {
 			failure    string
 		}{{0, 0, ""}, {2, 2, ""}, {5, 5, ""}, {6, 5, "last observed: 5"}} {
 			synctest.Test(t, func(t *testing.T) {
-				began, r := time.Now(), &pollRecorder{}
+				began, r := time.Now(), &recorder{}
 				seconds := func() int { return int(time.Since(began) / time.Second) }
 				wait(r, seconds, c.want)
 				if seconds() != c.ends || (r.failure == "") != (c.failure == "") || !strings.HasSuffix(r.failure, c.failure) {

@@ -15,15 +15,8 @@ const SampleVariable = "ROUNDTABLE_TEST_SAMPLE"
 // SampleLogPrefix starts the line in which a test says what it has sampled.
 const SampleLogPrefix = "sampled: "
 
-// SampleTB is the part of testing.TB that this package needs.
-type SampleTB interface {
-	Helper()
-	Logf(format string, args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // Sample returns the cases that SampleVariable selects, and logs how many they are. what names the cases, in the plural.
-func Sample[C any](t SampleTB, what string, cases []C) []C {
+func Sample[C any](t TB, what string, cases []C) []C {
 	t.Helper()
 	text := os.Getenv(SampleVariable)
 	if text == "" {
@@ -39,7 +32,7 @@ func Sample[C any](t SampleTB, what string, cases []C) []C {
 }
 
 // SampleRange is Sample for the numbers from 0 to n-1.
-func SampleRange(t SampleTB, what string, n int) []int {
+func SampleRange(t TB, what string, n int) []int {
 	t.Helper()
 	numbers := make([]int, n)
 	for i := range numbers {

@@ -16,15 +16,8 @@ const SeedVariable = "ROUNDTABLE_TEST_SEED"
 // DefaultSeed is the seed when SeedVariable is unset or empty.
 const DefaultSeed = 1
 
-// SeedTB is the part of testing.TB that this package needs.
-type SeedTB interface {
-	Helper()
-	Logf(format string, args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // Seed returns the seed, and logs how to repeat the test with it.
-func Seed(t SeedTB) uint64 {
+func Seed(t TB) uint64 {
 	t.Helper()
 	seed := uint64(DefaultSeed)
 	if text := os.Getenv(SeedVariable); text != "" {

@@ -8,26 +8,17 @@ import (
 	"roundtable/config"
 )
 
-type seedRecorder struct {
-	log    string
-	failed bool
-}
-
-func (*seedRecorder) Helper()                           {}
-func (r *seedRecorder) Logf(format string, args ...any) { r.log = fmt.Sprintf(format, args...) }
-func (r *seedRecorder) Fatalf(string, ...any)           { r.failed = true }
-
-func TestGet(t *testing.T) {
+func TestSeed(t *testing.T) {
 	for text, want := range map[string]uint64{"": DefaultSeed, "0": 0, "18446744073709551615": 1<<64 - 1} {
 		t.Setenv(SeedVariable, text)
-		r := &seedRecorder{}
+		r := &recorder{}
 		if got := Seed(r); got != want || r.failed || !strings.HasSuffix(r.log, fmt.Sprintf("%s=%d", SeedVariable, want)) {
 			t.Errorf("%q: got %d, want %d: %+v", text, got, want, r)
 		}
 	}
 	for _, text := range []string{"-1", "random"} {
 		t.Setenv(SeedVariable, text)
-		r := &seedRecorder{}
+		r := &recorder{}
 		if Seed(r); !r.failed {
 			t.Errorf("%q was accepted", text)
 		}

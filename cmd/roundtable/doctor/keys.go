@@ -11,7 +11,7 @@ import (
 	"roundtable/internal/redact"
 	"roundtable/node"
 	"roundtable/node/attach"
-	nodefinalizer "roundtable/node/finalizer"
+	"roundtable/node/finalizer"
 	"roundtable/node/gate"
 	"roundtable/node/local"
 )
@@ -140,7 +140,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		return
 	}
 	const fix = "see finalizer.md"
-	finalizer, err := local.OpenFinalizer(c, e.chain.api)
+	activator, err := local.OpenFinalizer(c, e.chain.api)
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
@@ -149,7 +149,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		l.unknown("nodeos' configuration is invalid")
 		return
 	case len(keys) == 0:
-		l.warn("add a signature-provider with its own BLS key to "+nodefinalizer.File,
+		l.warn("add a signature-provider with its own BLS key to "+finalizer.File,
 			"[finalizer] is set, but this node has no finalizer key, so it cannot take over the votes")
 		return
 	case e.chain.unusableReason() != "":
@@ -159,7 +159,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	var unregistered []string
 	var problem string
 	if e.chain.own {
-		unregistered, problem, err = finalizer.Check(ctx, keys)
+		unregistered, problem, err = activator.Check(ctx, keys)
 	} else {
 		unregistered, problem, err = local.CheckFinalizerAt(ctx, e.chain.api, c, keys)
 	}
@@ -187,7 +187,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 }
 
 func (e *exam) registerCommand(key string) string {
-	proof := cmp.Or(nodefinalizer.Proofs(e.cfg.Manager.Home, e.cfg.Node.ConfigTemplate)[key], "PROOF_OF_POSSESSION")
+	proof := cmp.Or(finalizer.Proofs(e.cfg.Manager.Home, e.cfg.Node.ConfigTemplate)[key], "PROOF_OF_POSSESSION")
 	return fmt.Sprintf(`cleos push action eosio regfinkey '["%[1]s","%[2]s","%[3]s"]' -p %[1]s@active`,
 		e.cfg.Finalizer.Account, key, proof)
 }
@@ -196,9 +196,9 @@ func (e *exam) registerCommand(key string) string {
 func (e *exam) checkFinalizerKeys() {
 	l := e.checkFor("finalizer key", "")
 	for _, key := range e.nodePreview.BLSKeys {
-		if nodefinalizer.StatusOf(e.cfg.Manager.Home, key) == nodefinalizer.InUse {
-			l.fail(nodefinalizer.InUseHint(e.cfg.Manager.Home, key, e.nodePreview.BLSKeys),
-				"another node has voted with %s..., so this one runs without it", nodefinalizer.Short(key))
+		if finalizer.StatusOf(e.cfg.Manager.Home, key) == finalizer.InUse {
+			l.fail(finalizer.InUseHint(e.cfg.Manager.Home, key, e.nodePreview.BLSKeys),
+				"another node has voted with %s..., so this one runs without it", finalizer.Short(key))
 			return
 		}
 	}
@@ -220,8 +220,8 @@ func (e *exam) checkFinalizerKeys() {
 	}
 	for _, key := range e.nodePreview.BLSKeys {
 		runs := slices.Contains(e.cluster.FinalizerKeys[e.cfg.Manager.ID], key)
-		if !runs && !nodefinalizer.StatusOf(e.cfg.Manager.Home, key).Usable() {
-			l.unknown("the node will get %s... once the chain shows that no other node votes with it", nodefinalizer.Short(key))
+		if !runs && !finalizer.StatusOf(e.cfg.Manager.Home, key).Usable() {
+			l.unknown("the node will get %s... once the chain shows that no other node votes with it", finalizer.Short(key))
 			return
 		}
 	}

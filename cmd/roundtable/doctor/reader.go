@@ -72,7 +72,7 @@ func openStore(ctx context.Context, r config.Reader) (_ *store.Bucket, err error
 }
 
 func listStore(ctx context.Context, bucket *store.Bucket) error {
-	for _, err := range bucket.List(ctx, backup.CheckAt) { // this prefix avoids listing millions of block files
+	for _, err := range bucket.List(ctx, backup.CheckObjectPrefix) { // this prefix avoids listing millions of block files
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,8 @@
+package kit
+
+// TB is the part of testing.TB that this package needs. *rapid.T implements it too.
+type TB interface {
+	Helper()
+	Logf(format string, args ...any)
+	Fatalf(format string, args ...any)
+}
