@@ -460,7 +460,8 @@ func TestConfigAlertsOnlyWhenActionIsNeeded(t *testing.T) {
 			t.Errorf("%+v: %q", tc.runs, got)
 		}
 	}
-	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}}, operations.RequestOptions{}); err != nil {
+	if _, err := w.roll(context.Background(), fsm.KindRollout, fsm.Roll{Members: []string{"b"}, Configs: map[string]string{"b": "x"}},
+		operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepRestart, "b")

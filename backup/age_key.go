@@ -20,8 +20,8 @@ func NewAgeKey(now time.Time) (text []byte, recipient string, err error) {
 	return formatAgeKey(now, recipient, id.String()), recipient, nil
 }
 
-// NewClassicAgeKey is like NewAgeKey, with an X25519 identity. age does not encrypt for both kinds at once, so a repository that
-// has such a key can only get more of them.
+// NewClassicAgeKey is like NewAgeKey, with an X25519 identity. age does not encrypt for both kinds at once, so a
+// repository that has such a key can only get more of them.
 func NewClassicAgeKey(now time.Time) (text []byte, recipient string, err error) {
 	id, err := age.GenerateX25519Identity()
 	if err != nil {

@@ -12,8 +12,8 @@ func IsValidName(text string) bool {
 	return ok && text != ""
 }
 
-// AppendName appends a name's text. From the most significant bit, the first 12 characters take 5 bits each, and the 13th
-// takes 4.
+// AppendName appends a name's text. From the most significant bit, the first 12 characters take 5 bits each, and the
+// 13th takes 4.
 func AppendName(dst []byte, v uint64) []byte {
 	for i := 0; v != 0; i++ {
 		if i == 12 {

@@ -23,7 +23,8 @@ const (
 // independent of any clock. The zero Slot means "none".
 type Slot uint64
 
-// SlotAt returns the last slot whose timestamp is at or before the given Unix time in milliseconds. Times before slot 0 give 0.
+// SlotAt returns the last slot whose timestamp is at or before the given Unix time in milliseconds. Times before slot 0
+// give 0.
 func SlotAt(unixMilli int64) Slot {
 	if unixMilli < EpochMillis {
 		return 0
@@ -85,8 +86,8 @@ type Block struct {
 	ID   string `json:"id,omitempty"` // 64 hex digits, or digits 8..23 as logged by nodeos; "" when unknown
 }
 
-// SameID reports whether two block ids match, where either may be the full 64 digits or the 16 that nodeos logs (digits 8 to 23: `Produced
-// block b014fdb5e1af4e9b... #2`). An unknown id matches nothing.
+// SameID reports whether two block ids match, where either may be the full 64 digits or the 16 that nodeos logs (digits
+// 8 to 23: `Produced block b014fdb5e1af4e9b... #2`). An unknown id matches nothing.
 func SameID(a, b string) bool {
 	short := func(id string) string {
 		if len(id) == 64 {

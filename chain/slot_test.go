@@ -50,7 +50,10 @@ func TestSameID(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		want bool
-	}{{full, full, true}, {full, full[8:24], true}, {full[8:24], full[8:24], true}, {"", "", false}, {full, "", false}, {full, "b81842dd9cb39c0e", false}} {
+	}{
+		{full, full, true}, {full, full[8:24], true}, {full[8:24], full[8:24], true},
+		{"", "", false}, {full, "", false}, {full, "b81842dd9cb39c0e", false},
+	} {
 		if SameID(c.a, c.b) != c.want || SameID(c.b, c.a) != c.want {
 			t.Errorf("SameID(%q, %q) should be %v", c.a, c.b, c.want)
 		}

@@ -14,8 +14,8 @@ const (
 	HardForkArmBlocks = 600
 	// HardForkRefreshBlocks is the gap between two members' final snapshots before a hard fork: 10 minutes.
 	HardForkRefreshBlocks = 1200
-	// hardForkExclusionTime is how long after a hard fork a node that has missed it gets no lease. Later its head decides, as for
-	// any node, so that a node that can follow the chain is never kept from producing for good.
+	// hardForkExclusionTime is how long after a hard fork a node that has missed it gets no lease. Later its head
+	// decides, as for any node, so that a node that can follow the chain is never kept from producing for good.
 	hardForkExclusionTime = 10 * time.Minute
 )
 

@@ -172,8 +172,8 @@ func (s *State) discardOverlay(e Entry, o Operation) {
 	}
 }
 
-// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished Assignment of the current
-// step fails if the step stops a node or belongs to a backup operation, and is dropped otherwise.
+// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished Assignment of the
+// current step fails if the step stops a node or belongs to a backup operation, and is dropped otherwise.
 func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
 	s.forgetJobHost(id)

@@ -37,16 +37,16 @@ type Type struct {
 	Silence bool // the alert's member has stopped reporting
 	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
-	// DuringMaintenance is set for a warning that one step of planned maintenance raises and a later step clears. Its notification
-	// is delayed by MaintenanceDelay.
+	// DuringMaintenance is set for a warning that one step of planned maintenance raises and a later step clears. Its
+	// notification is delayed by MaintenanceDelay.
 	DuringMaintenance bool `toml:"chore"`
 	// DelayIfYielded applies the same delay, at any severity, while a node outside the cluster is producing.
 	DelayIfYielded bool `toml:"chore_if_yielded"`
 	// FromChain is set if any member can detect the problem on the chain, so the alert stays visible while the affected
 	// member is silent.
 	FromChain bool `toml:"from_chain"`
-	// ClearsWhileSilent is set if the alert can clear while its member is silent, because it concerns a role that a silent member
-	// loses, or is derived from the raft log. Other alerts stay until the member reports again.
+	// ClearsWhileSilent is set if the alert can clear while its member is silent, because it concerns a role that a
+	// silent member loses, or is derived from the raft log. Other alerts stay until the member reports again.
 	ClearsWhileSilent bool `toml:"lapses"`
 	// MemberVaries is set for a cluster-wide alert that names whichever member currently shows the problem.
 	MemberVaries bool `toml:"roams"`

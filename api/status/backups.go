@@ -85,7 +85,8 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 			s.Verified = wire.FormatMillis(s.VerifiedAt)
 		}
 	}
-	for _, o := range slices.Backward(state.KnownOperations()) { // a sweep may have removed a failed backup from the catalog
+	// A sweep may have removed a failed backup from the catalog.
+	for _, o := range slices.Backward(state.KnownOperations()) {
 		if o.Kind != fsm.KindBackup || !failed(o) {
 			continue
 		}

@@ -29,7 +29,8 @@ func Prefixed(prefix, text string) string {
 	return prefix + text
 }
 
-// FormatLength formats a duration in milliseconds in the shortest form that requests accept, such as 30d or 1h30m; "" for 0.
+// FormatLength formats a duration in milliseconds in the shortest form that requests accept, such as 30d or 1h30m; ""
+// for 0.
 func FormatLength(ms int64) string { return wire.FormatLength(ms) }
 
 // FormatRow formats a condition on a contract's table row in command-line syntax; "" for nil.

@@ -13,7 +13,9 @@ func TestAChainSnapshotDoesNotExcuseADeadMember(t *testing.T) {
 	f.down(now.Add(-time.Minute), "c")
 	f.alerts()
 	f.keepFor(time.Minute)
-	f.State.SnapshotPause = fsm.SnapshotPause{Member: "c", Since: now.UnixMilli(), Until: f.Now.Add(time.Second).UnixMilli()}
+	f.State.SnapshotPause = fsm.SnapshotPause{
+		Member: "c", Since: now.UnixMilli(), Until: f.Now.Add(time.Second).UnixMilli(),
+	}
 	if !f.State.IsStoppedOrPaused("c", f.Now.UnixMilli()) {
 		t.Fatal("got no chain snapshot on c, want one in progress")
 	}

@@ -169,7 +169,8 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 		d.Hint(hintRollout)
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // for example after a test chain was reset
 		d.Detail("; all running nodes are on that chain").Hint("roundtable config set chain_id=ID")
-	case slices.ContainsFunc(r.Watch.Rooms, func(room health.LowSpace) bool { return room.Exhausted }): // see alert state_full
+	case slices.ContainsFunc(r.Watch.Rooms, func(room health.LowSpace) bool { return room.Exhausted }):
+		// See alert state_full.
 	case r.Node == "failed" && crashedWithNewBinary(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
 			Hint("roundtable restart %s --wait", id)

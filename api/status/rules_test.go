@@ -407,7 +407,8 @@ func TestWatchdogAlerts(t *testing.T) {
 			f.want()
 		},
 		"data set aside": func(f *fixture) {
-			watch(f, health.WatchdogReport{Kept: health.RetainedData{Folders: 1, Dir: "/aside/7", What: "state history", MiB: 900}}, "b")
+			kept := health.RetainedData{Folders: 1, Dir: "/aside/7", What: "state history", MiB: 900}
+			watch(f, health.WatchdogReport{Kept: kept}, "b")
 			f.want("warning data_set_aside: member b has set aside state history*900 MiB in /aside/7")
 			blocks := health.WatchdogReport{Kept: health.RetainedData{Folders: 1, Dir: "/aside/7", What: "blocks", MiB: 9}}
 			watch(f, blocks, "b")

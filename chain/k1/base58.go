@@ -62,7 +62,8 @@ func appendLongBase58(dst, b []byte) []byte {
 	return dst
 }
 
-// DecodeBase58 decodes text and reports whether it is valid base58. It takes quadratic time, so callers limit the length.
+// DecodeBase58 decodes text and reports whether it is valid base58. It takes quadratic time, so callers limit the
+// length.
 func DecodeBase58(text string) ([]byte, bool) {
 	zeros := len(text) - len(strings.TrimLeft(text, base58Digits[:1]))
 	n := new(big.Int)
@@ -81,7 +82,8 @@ func DecodeBase58(text string) ([]byte, bool) {
 // Base58ChecksumSize is the length of the checksum that follows a key or a signature.
 const Base58ChecksumSize = 4
 
-// Base58Checksum returns the first bytes of the RIPEMD-160 of content and its scheme name, which is "" for a legacy key.
+// Base58Checksum returns the first bytes of the RIPEMD-160 of content and its scheme name, which is "" for a legacy
+// key.
 func Base58Checksum(content []byte, scheme string) [Base58ChecksumSize]byte {
 	var sum [ripemd160.Size]byte
 	h := ripemd160.New()

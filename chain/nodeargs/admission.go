@@ -49,14 +49,15 @@ var admissionOptions = []admissionOption{
 // hashBytes is the number of digest bytes per option.
 const hashBytes = 2
 
-// AdmissionUnreadable stands in for the digest of a healthy node whose settings cannot be read. It is shorter than any hash.
+// AdmissionUnreadable stands in for the digest of a healthy node whose settings cannot be read. It is shorter than any
+// hash.
 const AdmissionUnreadable = "?"
 
 // AdmissionAnswer holds the fields of one response of the producer API.
 type AdmissionAnswer map[string]json.RawMessage
 
-// AdmissionDigest hashes the options of a node started with the given settings. ask queries the producer API, and returns nil
-// for a route that nodeos does not serve.
+// AdmissionDigest hashes the options of a node started with the given settings. ask queries the producer API, and
+// returns nil for a route that nodeos does not serve.
 func AdmissionDigest(settings []Setting, ask func(path string) (AdmissionAnswer, error)) (digest []byte, err error) {
 	answers := map[string]AdmissionAnswer{}
 	for _, path := range []string{listsPath, greylistPath, runtimePath} {

@@ -17,8 +17,8 @@ const (
 	genesisCopyName = "genesis.decoded.json"
 )
 
-// WithReadableGenesis returns nodeos' arguments with a genesis that nodeos can read. If the file needs decoding, they name a copy
-// in dir. A file that is missing or is not text is left for nodeos to report.
+// WithReadableGenesis returns nodeos' arguments with a genesis that nodeos can read. If the file needs decoding, they
+// name a copy in dir. A file that is missing or is not text is left for nodeos to report.
 func WithReadableGenesis(args []string, dir string) ([]string, error) {
 	line := Parse(args)
 	text, differs := decoded(line.Value(genesisOption))

@@ -54,7 +54,8 @@ func (s StateSetup) Check(root fs.FS) error {
 	return nil
 }
 
-// NextStateSize returns the size to recommend for a state that is filling up: 25% more, capped by limit unless that is 0.
+// NextStateSize returns the size to recommend for a state that is filling up: 25% more, capped by limit unless that is
+// 0.
 // It returns 0 if the limit leaves too little room to be worth a restart.
 func NextStateSize(size, limit uint64) uint64 {
 	next := size + size/4

@@ -55,8 +55,8 @@ var (
 	}
 )
 
-// DirsOf returns the folders of a node with these settings. The last value of an option wins: see [nodeargs.Merge]. A path
-// that nodeos would reject is replaced by the default.
+// DirsOf returns the folders of a node with these settings. The last value of an option wins: see [nodeargs.Merge]. A
+// path that nodeos would reject is replaced by the default.
 func DirsOf(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	d := Dirs{Data: dataDir, Config: configDir}
 	paths := map[string]string{"data-dir": dataDir, "config-dir": configDir}
@@ -104,7 +104,8 @@ func DirsOf(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	return d
 }
 
-// LoadDirs returns the folders of a node that starts with these arguments and the config.ini in configDir, if there is one.
+// LoadDirs returns the folders of a node that starts with these arguments and the config.ini in configDir, if there is
+// one.
 // If that file cannot be read, LoadDirs returns an error and the folders based on the arguments alone.
 func LoadDirs(configDir, dataDir string, args []string) (Dirs, error) {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))

@@ -21,8 +21,8 @@ type HistorySetup struct {
 	Relay  bool
 }
 
-// LoadHistorySetup returns the setup for a nodeos with these arguments and the config.ini in configDir. Before the first start there
-// is no config.ini, so it falls back on template, the file it is generated from. template may be "".
+// LoadHistorySetup returns the setup for a nodeos with these arguments and the config.ini in configDir. Before the
+// first start there is no config.ini, so it falls back on template, the file it is generated from. template may be "".
 func LoadHistorySetup(configDir, dataDir, template string, args []string) HistorySetup {
 	file, err := readSettings(filepath.Join(configDir, "config.ini"))
 	if err != nil {

@@ -23,7 +23,8 @@ func changeOfBlocksDir(t *testing.T, paths string) (last, next Stores) {
 			t.Fatal(err)
 		}
 	}
-	return StoresOf(DirsOf(data, data, nil)), StoresOf(DirsOf(data, data, []nodeargs.Setting{{Key: "blocks-dir", Value: "new"}}))
+	settings := []nodeargs.Setting{{Key: "blocks-dir", Value: "new"}}
+	return StoresOf(DirsOf(data, data, nil)), StoresOf(DirsOf(data, data, settings))
 }
 
 func whatMoves(moves []Move) string {

@@ -111,8 +111,8 @@ func lastScheduleChange(s *fsm.State) (slot chain.Slot) {
 	return slot
 }
 
-// neglectedByCount is WindowMissedOutside for the round after a change of the schedule. It judges the last window that was
-// counted, unless that is from an earlier time in the schedule.
+// neglectedByCount is WindowMissedOutside for the round after a change of the schedule. It judges the last window that
+// was counted, unless that is from an earlier time in the schedule.
 func neglectedByCount(s *fsm.State, now chain.Slot) (first chain.Slot, ok bool) {
 	if len(s.Round.Windows) == 0 {
 		return 0, false

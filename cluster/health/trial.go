@@ -15,7 +15,8 @@ func InSchedule(s *fsm.State) bool {
 	return s.Yielded == nil && slices.ContainsFunc(s.Round.Schedule, s.Cluster.Ours)
 }
 
-// IsMostlySigned reports whether most blocks of a window are on the chain. A healthy producer often loses the last one or two.
+// IsMostlySigned reports whether most blocks of a window are on the chain. A healthy producer often loses the last one
+// or two.
 func IsMostlySigned(w fsm.Window) bool { return w.Signed > w.Missed }
 
 // WindowsSince returns our complete windows that began after since (Unix ms).

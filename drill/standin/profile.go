@@ -39,7 +39,8 @@ var (
 // factor.
 const ScaledSnapshotEvery = 2 * time.Minute
 
-// ScaledProfile returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
+// ScaledProfile returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a
+// megabyte.
 // Block is unchanged, since a sandbox has proportionally fewer blocks to replay.
 func ScaledProfile(name string) (Profile, error) {
 	p, ok := map[string]Profile{"": {}, "mainnet": Mainnet, "bad-day": BadDay}[name]

@@ -9,8 +9,8 @@ import (
 	"roundtable/test/kit"
 )
 
-// TestHelpersDieBeforeNodeos: when memory runs out, the kernel kills hooks, workers and volume drivers before the node, and this process keeps
-// its protection.
+// TestHelpersDieBeforeNodeos: when memory runs out, the kernel kills hooks, workers and volume drivers before the node,
+// and this process keeps its protection.
 func TestHelpersDieBeforeNodeos(t *testing.T) {
 	const own = "/proc/self/oom_score_adj"
 	before := kit.ReadFile(t, own)

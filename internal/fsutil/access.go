@@ -34,8 +34,9 @@ func hasPrivateACL(path string) bool {
 	})
 }
 
-// IsMountedSecret reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount controls
-// access to such a file, whose mode cannot be changed. On error it returns false, so the file's mode is checked.
+// IsMountedSecret reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount
+// controls access to such a file, whose mode cannot be changed. On error it returns false, so the file's mode is
+// checked.
 func IsMountedSecret(path string) bool {
 	readOnly, err := ReadOnly(path)
 	return err == nil && readOnly && !InService()

@@ -22,8 +22,8 @@ const MaxLinks = 40
 // It calls visit, if not nil, for each folder, link and file on the way, before it touches that entry. The entry may
 // be missing, and its parents contain no links. After a link, it visits the folder that the target starts from.
 //
-// If visit fails, FollowLinks returns that error, and takes the rest of the path by name. It also takes an entry by name
-// that it cannot read or that exceeds MaxLinks, and returns the first such error.
+// If visit fails, FollowLinks returns that error, and takes the rest of the path by name. It also takes an entry by
+// name that it cannot read or that exceeds MaxLinks, and returns the first such error.
 func FollowLinks(root, path string, visit func(at string) error) (resolved string, firstErr error) {
 	at := "/"
 	rest := strings.Split(path, "/")

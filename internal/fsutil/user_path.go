@@ -53,8 +53,8 @@ func PathInFile(base, path string) FoundPath {
 	return FoundPath{Path: meant}
 }
 
-// PathInFileOrHere is PathInFile for a path that earlier releases looked for in the current folder. It stays as it is written
-// if inUse is true of it.
+// PathInFileOrHere is PathInFile for a path that earlier releases looked for in the current folder. It stays as it is
+// written if inUse is true of it.
 func PathInFileOrHere(base, path string, inUse func(path string) bool) FoundPath {
 	if path == "" || filepath.IsAbs(path) {
 		return FoundPath{Path: path}

@@ -44,7 +44,8 @@ func Format(head []byte) string {
 		return Gzip
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		return Zstd
-	case len(head) >= 4 && head[0]&0xf0 == 0x50 && bytes.Equal(head[1:4], []byte{0x2a, 0x4d, 0x18}): // pzstd begins with a skippable frame
+	case len(head) >= 4 && head[0]&0xf0 == 0x50 && bytes.Equal(head[1:4], []byte{0x2a, 0x4d, 0x18}):
+		// pzstd begins with a skippable frame.
 		return Zstd
 	case bytes.HasPrefix(head, []byte{0xfd, '7', 'z', 'X', 'Z', 0}):
 		return XZ
@@ -85,7 +86,8 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 		plain = bzip2.NewReader(in)
 	case Zstd:
 		var z *zstd.Decoder
-		if z, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(memory))); err == nil {
+		z, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(memory)))
+		if err == nil {
 			plain = z
 			r.close = z.Close
 		}
@@ -145,7 +147,8 @@ func (l limitErrorReader) Read(p []byte) (int, error) {
 }
 
 func wrapLimitError(err error, memory uint32) error {
-	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) || errors.Is(err, xz.ErrMemlimit) {
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) ||
+		errors.Is(err, xz.ErrMemlimit) {
 		return fmt.Errorf("%w: more than %d MiB (%w)", ErrMemory, memory>>20, err)
 	}
 	return err

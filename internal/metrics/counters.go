@@ -17,8 +17,9 @@ var LatencyBuckets = []time.Duration{
 
 // CommitBuckets are the bucket bounds for raft commits; they include 250 and 500 ms (half a slot and a slot).
 var CommitBuckets = []time.Duration{
-	500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond,
-	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2500 * time.Millisecond,
+	500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond,
+	10 * time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond,
+	250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2500 * time.Millisecond,
 }
 
 // Histogram counts durations in buckets. It is safe for concurrent use. Create it with NewHistogram.

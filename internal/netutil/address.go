@@ -114,8 +114,8 @@ func (n HostNames) Knows(address string) bool {
 	return host == ThisHost || len(n.ips(host)) > 0
 }
 
-// SameAddress reports whether two addresses are known to name the same port of the same host. A wildcard stands for every
-// address of this host.
+// SameAddress reports whether two addresses are known to name the same port of the same host. A wildcard stands for
+// every address of this host.
 func (n HostNames) Same(a, b string) bool {
 	if !samePort(a, b) {
 		return false

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// AskRace asks members in their order, but does not wait for a slow one: its request stays open while the next is asked.
+// AskRace asks members in their order, but does not wait for a slow one: its request stays open while the next is
+// asked.
 type AskRace[M, A any] struct {
 	Members []M
 	// Delay is how long a member has before the next is asked too. With 0, all are asked at once.

@@ -11,8 +11,8 @@ import (
 // HiddenURL replaces a URL of which no part is safe to print.
 const HiddenURL = "***"
 
-// URL returns the scheme, host and path of a well-formed URL, and HiddenURL for anything else, any part of which could be
-// secret. An @ after the host counts as malformed, since the apparent host may be the start of a login. A path
+// URL returns the scheme, host and path of a well-formed URL, and HiddenURL for anything else, any part of which could
+// be secret. An @ after the host counts as malformed, since the apparent host may be the start of a login. A path
 // containing = is omitted, since it may be a query missing its ?.
 func URL(s string) string {
 	u, err := url.Parse(s)

@@ -10,9 +10,9 @@ import (
 )
 
 // Web pages, chats and word processors add characters that nobody sees, or that look like plain ones. In an address or
-// a key, they cause errors that seem to make no sense. Clean undoes those whose meaning is certain: spaces and invisible
-// characters. The checks name all others, since a dash, for example, may stand for one hyphen or for several. Free text,
-// such as a password or a memo, is never cleaned, and neither is a path.
+// a key, they cause errors that seem to make no sense. Clean undoes those whose meaning is certain: spaces and
+// invisible characters. The checks name all others, since a dash, for example, may stand for one hyphen or for several.
+// Free text, such as a password or a memo, is never cleaned, and neither is a path.
 
 // replacement is what a decoder leaves in place of bytes that it could not read.
 const replacement = string(utf8.RuneError)
@@ -138,8 +138,8 @@ func CheckPasted(value string) error { return check(value, isPasted) }
 // ASCII.
 func CheckASCII(value string) error { return check(value, isNotPlainASCII) }
 
-// CheckPath is like CheckUTF8, but also refuses a special space, an invisible character or a typographic quote at either
-// end of a path. It would silently name another file.
+// CheckPath is like CheckUTF8, but also refuses a special space, an invisible character or a typographic quote at
+// either end of a path. It would silently name another file.
 func CheckPath(path string) error {
 	_, lastSize := utf8.DecodeLastRuneInString(path)
 	for _, offset := range []int{0, len(path) - lastSize} {

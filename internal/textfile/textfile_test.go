@@ -17,7 +17,9 @@ func TestDecode(t *testing.T) {
 			t.Errorf("%s: %q %v", name, got, err)
 		}
 	}
-	for name, in := range map[string]string{"UTF-16 without mark": "a\x00b\x00", "half a character": "\xff\xfea\x00b", "binary": "\x7fELF\x00"} {
+	for name, in := range map[string]string{
+		"UTF-16 without mark": "a\x00b\x00", "half a character": "\xff\xfea\x00b", "binary": "\x7fELF\x00",
+	} {
 		if got, err := Decode([]byte(in)); !errors.Is(err, ErrEncoding) {
 			t.Errorf("%s: %q %v", name, got, err)
 		}

@@ -19,8 +19,8 @@ import (
 // Our child may be a wrapper that does not exec nodeos. A signal would terminate only the wrapper, and nodeos would
 // then be killed with its process group. So this file finds nodeos, and signals it directly.
 
-// FindWrappedNode returns the process that has the state database open: the child itself, or one that it started. It returns 0
-// early during startup, and for a nodeos that runs elsewhere, as in a container.
+// FindWrappedNode returns the process that has the state database open: the child itself, or one that it started. It
+// returns 0 early during startup, and for a nodeos that runs elsewhere, as in a container.
 func FindWrappedNode(childPID int) int {
 	if isNodeos(childPID) {
 		return childPID
@@ -48,8 +48,8 @@ func isNodeos(pid int) bool {
 	})
 }
 
-// BypassWrapper sends signals directly to a wrapped nodeos. Use one per nodeos run. The zero value is ready to use, and safe
-// for concurrent use.
+// BypassWrapper sends signals directly to a wrapped nodeos. Use one per nodeos run. The zero value is ready to use, and
+// safe for concurrent use.
 type BypassWrapper struct {
 	mu       sync.Mutex
 	stopping *os.Process // remembered, since nodeos still writes files after closing its state
@@ -76,8 +76,8 @@ func (b *BypassWrapper) Signal(childPID int, sig syscall.Signal) bool {
 	return alive && target.Signal(sig) == nil
 }
 
-// StartWrapped starts nodeos or its wrapper, which gets SIGTERM if this process dies. A nodeos that outlives its wrapper is
-// stopped cleanly, and only then is the child reported as done.
+// StartWrapped starts nodeos or its wrapper, which gets SIGTERM if this process dies. A nodeos that outlives its
+// wrapper is stopped cleanly, and only then is the child reported as done.
 func StartWrapped(cmd *exec.Cmd) (*child.Process, error) {
 	return child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM, OnExit: stopOrphan})
 }

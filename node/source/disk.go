@@ -49,5 +49,6 @@ func (d Disk) reserved(dir string) int64 {
 func (d Disk) tooSmall(dir string, bytes, room int64) error {
 	return download.NewProblem(download.ErrNoSpace, d.Advice,
 		"at least %s are needed in %s, but only %s are available, since %s must stay free",
-		textutil.FormatSize(bytes), dir, textutil.FormatSize(max(room, 0)), textutil.FormatSize(d.reserved(dir))).Because(ErrNoRoom)
+		textutil.FormatSize(bytes), dir, textutil.FormatSize(max(room, 0)),
+		textutil.FormatSize(d.reserved(dir))).Because(ErrNoRoom)
 }

@@ -180,7 +180,8 @@ func attributes(dir string) bool {
 	return unix.Setxattr(dir, "user.roundtable", []byte("1"), 0) == nil && unix.Removexattr(dir, "user.roundtable") == nil
 }
 
-// ServerProgram returns a server's program, installed by `make NAME` if necessary. The test is skipped with -short, and without a network unless CI=true.
+// ServerProgram returns a server's program, installed by `make NAME` if necessary. The test is skipped with -short, and
+// without a network unless CI=true.
 func ServerProgram(t testing.TB, name string) string {
 	t.Helper()
 	if testing.Short() {

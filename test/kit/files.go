@@ -20,8 +20,8 @@ func ReadFile(t TB, path string) string {
 	return string(data)
 }
 
-// WriteFile creates or overwrites a file, and returns its path. Missing parent folders are created. New files and folders
-// are private to the user; an existing file keeps its mode.
+// WriteFile creates or overwrites a file, and returns its path. Missing parent folders are created. New files and
+// folders are private to the user; an existing file keeps its mode.
 func WriteFile[C FileContent](t TB, path string, content C) string {
 	t.Helper()
 	Mkdir(t, filepath.Dir(path))
@@ -29,9 +29,9 @@ func WriteFile[C FileContent](t TB, path string, content C) string {
 	return path
 }
 
-// WriteFileMode is WriteFile that also sets the file's mode, whatever the umask. Use it for programs: it keeps this process
-// from forking meanwhile, because a child would hold the file open until its exec, and running the program would fail
-// with ETXTBSY.
+// WriteFileMode is WriteFile that also sets the file's mode, whatever the umask. Use it for programs: it keeps this
+// process from forking meanwhile, because a child would hold the file open until its exec, and running the program
+// would fail with ETXTBSY.
 func WriteFileMode[C FileContent](t TB, path string, content C, mode fs.FileMode) string {
 	t.Helper()
 	syscall.ForkLock.RLock()

@@ -13,8 +13,9 @@ import (
 
 // This file provides addresses for servers started by tests.
 
-// host is a loopback address unique to this process: no other process's test can take one of its ports, as a listener or as the source port
-// of a connection, between LoopbackAddress and the child's start, or during a restart of the child.
+// host is a loopback address unique to this process: no other process's test can take one of its ports, as a listener
+// or as the source port of a connection, between LoopbackAddress and the child's start, or during a restart of the
+// child.
 var host = fmt.Sprintf("127.%d.%d.%d", 1+os.Getpid()>>15&0x3f, os.Getpid()>>7&0xff, 1+os.Getpid()&0x7f)
 
 // The ports lie above the kernel's default ephemeral range, and above those of the drills. A config.toml may not repeat
@@ -29,8 +30,8 @@ var ports struct {
 	tried int
 }
 
-// LoopbackAddress returns an unused address, host:port. It is safe for concurrent use. The ports are handed out in turn, so one
-// repeats only after thousands of calls.
+// LoopbackAddress returns an unused address, host:port. It is safe for concurrent use. The ports are handed out in
+// turn, so one repeats only after thousands of calls.
 func LoopbackAddress(t testing.TB) string {
 	t.Helper()
 	ports.Lock()

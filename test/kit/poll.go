@@ -26,7 +26,8 @@ func Await(t TB, limit time.Duration, what string, check func() error) {
 	}
 }
 
-// AwaitValue waits until ok accepts what observe returns, and returns that value. Otherwise it ends the test with the last.
+// AwaitValue waits until ok accepts what observe returns, and returns that value. Otherwise it ends the test with the
+// last.
 func AwaitValue[T any](t TB, limit time.Duration, what string, observe func() T, ok func(T) bool) T {
 	t.Helper()
 	var last T
@@ -48,8 +49,8 @@ func AwaitTrue(t TB, limit time.Duration, what string, cond func() bool) {
 	Await(t, limit, what, func() error { return asError(cond()) })
 }
 
-// AwaitWatched is AwaitValue for a source that announces its changes: watch returns the state, and a channel that is closed or
-// receives when the state changes.
+// AwaitWatched is AwaitValue for a source that announces its changes: watch returns the state, and a channel that is
+// closed or receives when the state changes.
 func AwaitWatched[T any](t TB, limit time.Duration, what string, watch func() (T, <-chan struct{}), ok func(T) bool) T {
 	t.Helper()
 	timer := time.NewTimer(limit)

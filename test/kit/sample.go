@@ -15,7 +15,8 @@ const SampleVariable = "ROUNDTABLE_TEST_SAMPLE"
 // SampleLogPrefix starts the line in which a test says what it has sampled.
 const SampleLogPrefix = "sampled: "
 
-// Sample returns the cases that SampleVariable selects, and logs how many they are. what names the cases, in the plural.
+// Sample returns the cases that SampleVariable selects, and logs how many they are. what names the cases, in the
+// plural.
 func Sample[C any](t TB, what string, cases []C) []C {
 	t.Helper()
 	text := os.Getenv(SampleVariable)

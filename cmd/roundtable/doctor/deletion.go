@@ -11,7 +11,9 @@ func (e *exam) reportDeletion(subject string, f store.DeletionFinding) {
 		e.checkFor(deletionCheck, subject).failWith(err, "")
 		return
 	}
-	statuses := map[store.DeletionEffect]Status{store.DeletionExpires: OK, store.DeletionKeeps: Warning, store.DeletionUnknown: Unknown}
+	statuses := map[store.DeletionEffect]Status{
+		store.DeletionExpires: OK, store.DeletionKeeps: Warning, store.DeletionUnknown: Unknown,
+	}
 	status, ok := statuses[f.Effect]
 	if !ok {
 		return

@@ -1,5 +1,6 @@
-// Package observe watches an unmanaged nodeos. It only reads the node's HTTP API, so it can neither sign nor change
-// anything. Data from disabled endpoints is reported as unknown, not as an error.
+// Package observe watches a producer that no manager runs: through its own nodeos (observe.go), or through a
+// third-party chain API (onchain.go). It only reads HTTP APIs, so it can neither sign nor change anything. Data from
+// disabled endpoints is reported as unknown, not as an error.
 package observe
 
 import (

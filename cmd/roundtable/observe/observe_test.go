@@ -78,7 +78,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path {
 	case "/v1/chain/get_info":
 		head := all[len(all)-1]
-		answer(`{"server_version_string":"v1.2.2","chain_id":"ab","head_block_num":%d,"head_block_id":"%064x","head_block_time":%q,"head_block_producer":%q,"last_irreversible_block_num":%d,"earliest_available_block_num":1}`,
+		answer(`{"server_version_string":"v1.2.2","chain_id":"ab","head_block_num":%d,"head_block_id":"%064x","head_block_time":%q,`+
+			`"head_block_producer":%q,"last_irreversible_block_num":%d,"earliest_available_block_num":1}`,
 			len(all), len(all), at(head), schedule[head.Owner(3)], len(all)-2)
 	case "/v1/chain/get_block_info", "/v1/chain/get_block":
 		n := max(in.Num, in.Older)

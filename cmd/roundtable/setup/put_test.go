@@ -90,7 +90,8 @@ func TestARerunWithOneBadInputReplacesNoFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			contents := func() string {
-				return kit.ReadFile(t, f.path(KeysFile)) + kit.ReadFile(t, f.path(TemplateFile)) + kit.ReadFile(t, f.path(SnapshotFile))
+				return kit.ReadFile(t, f.path(KeysFile)) + kit.ReadFile(t, f.path(TemplateFile)) +
+					kit.ReadFile(t, f.path(SnapshotFile))
 			}
 			before := contents()
 			good := Inputs{

@@ -17,8 +17,8 @@ import (
 // The files of a home may hold secrets, so the lines in which two versions differ cannot be shown. This file compares
 // them by the settings or keys in them, and never shows a value that may be secret.
 
-// FileDifference returns what replacing a file's content does. The difference is empty for a file that is one value, such as a
-// webhook's URL or a program, and for an invalid file, which has no setting in effect.
+// FileDifference returns what replacing a file's content does. The difference is empty for a file that is one value,
+// such as a webhook's URL or a program, and for an invalid file, which has no setting in effect.
 func FileDifference(name string, before, after []byte) difference.Difference {
 	old := settingsIn(name, before)
 	if len(old) == 0 {

@@ -56,7 +56,8 @@ func InUse(c *config.Config, path string) bool {
 		_, value, _ := strings.Cut(arg, "=")
 		return strings.HasSuffix(arg, path) || isPath(arg) || isPath(value)
 	}
-	return usedBy(c, path, func(config.SharedField) bool { return true }) != "" || slices.ContainsFunc(c.Node.Args, namesPath)
+	return usedBy(c, path, func(config.SharedField) bool { return true }) != "" ||
+		slices.ContainsFunc(c.Node.Args, namesPath)
 }
 
 // filesReferencedBy returns the files that an env_file refers to, such as a service account's key.

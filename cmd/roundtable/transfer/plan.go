@@ -131,7 +131,8 @@ func (p *Plan) noteUnmatched() {
 		matched[sectionOf(key)] = true
 	}
 	for _, f := range config.SharedFields(p.config) {
-		if f.Shared && !matched[sectionOf(f.Key)] && config.SharesTopic(p.config, f.Topic) && config.TopicEnabled(p.config, f.Topic) {
+		if f.Shared && !matched[sectionOf(f.Key)] &&
+			config.SharesTopic(p.config, f.Topic) && config.TopicEnabled(p.config, f.Topic) {
 			p.note(keptNote, sectionOf(f.Key))
 		}
 	}

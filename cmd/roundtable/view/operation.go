@@ -277,7 +277,8 @@ func memberStates(o wire.Operation) string {
 // mayHaveStopped reports whether an operation may have stopped a member's node.
 func mayHaveStopped(o wire.Operation, member string) bool {
 	return slices.ContainsFunc(o.Steps, func(s wire.Step) bool {
-		return fsm.TraitsOfStep(s.Name).Rolls && slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Member == member })
+		return fsm.TraitsOfStep(s.Name).Rolls &&
+			slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Member == member })
 	})
 }
 

@@ -16,8 +16,8 @@ import (
 // this file converts an encoded block to protobuf's standard JSON itself. Fields are ordered by number, with no
 // whitespace.
 
-// AppendJSON appends an encoded sf.antelope.type.v1.Block to dst as one line of JSON, without a newline. Unknown fields are
-// omitted.
+// AppendJSON appends an encoded sf.antelope.type.v1.Block to dst as one line of JSON, without a newline. Unknown fields
+// are omitted.
 func AppendJSON(dst, payload []byte) ([]byte, error) {
 	e := encoder{out: dst}
 	if err := e.message(blockSchema(), payload, protowire.DefaultRecursionLimit); err != nil {

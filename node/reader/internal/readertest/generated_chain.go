@@ -89,7 +89,8 @@ func (c *Chain) Blocks(first, last uint32) []byte {
 		}
 		id := c.ID(number)
 		// The zeros stand for a signature, empty lists, finality data and two policies.
-		lines = fmt.Appendf(lines, "DMLOG ACCEPTED_BLOCK_V2 %s %d %d %x%x %x %x %x\n", id, number, max(number, FinalityLag+1)-FinalityLag,
+		lines = fmt.Appendf(lines, "DMLOG ACCEPTED_BLOCK_V2 %s %d %d %x%x %x %x %x\n",
+			id, number, max(number, FinalityLag+1)-FinalityLag,
 			c.header(number), [66 + 2]byte{}, [153]byte{}, [9]byte{}, [13]byte{})
 	}
 	return lines
