@@ -101,6 +101,6 @@ func walk(t TB, dir string, visit func(name string, entry fs.DirEntry)) {
 func must(t TB, err error) {
 	t.Helper()
 	if err != nil {
-		t.Fatalf("%v", err)
+		t.Fatal(err)
 	}
 }

@@ -4,5 +4,6 @@ package kit
 type TB interface {
 	Helper()
 	Logf(format string, args ...any)
+	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }

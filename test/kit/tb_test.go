@@ -12,6 +12,8 @@ func (*recorder) Helper() {}
 
 func (r *recorder) Logf(format string, args ...any) { r.log = fmt.Sprintf(format, args...) }
 
+func (r *recorder) Fatal(args ...any) { r.Fatalf("%s", fmt.Sprint(args...)) }
+
 func (r *recorder) Fatalf(format string, args ...any) {
 	r.failure = fmt.Sprintf(format, args...)
 	r.failed = true
