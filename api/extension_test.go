@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -40,6 +42,8 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 		"conflicts with GET /cluster/backups/:id": route(get("/cluster/backups/:name", wire.Read, handle)),
 
 		"Config.Overlay":         func(c *Config) { c.Overlay = nil },
+		"Config.Now":             func(c *Config) { c.Now = nil },
+		"Config.Log":             func(c *Config) { c.Log = nil },
 		"Config.BeforeRemove":    func(c *Config) { c.Local = func() Local { return Local{} } },
 		"already in use":         func(c *Config) { c.Extensions = []Extension{{Name: "x"}, {Name: "x"}} },
 		"no_holder":              func(c *Config) { c.Extensions = []Extension{alert(wire.AlertNoHolder)} },
@@ -50,7 +54,10 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 		},
 	} {
 		w := newWorld(t)
-		cfg := Config{Self: "a", Cluster: w, Control: w, Operations: w, Overlay: anyOverlay}
+		cfg := Config{
+			Self: "a", Cluster: w, Control: w, Operations: w, Overlay: anyOverlay,
+			Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		}
 		change(&cfg)
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

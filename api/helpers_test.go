@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -201,6 +202,7 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 	cfg := Config{
 		Self: "a", Version: "v1.2.3", Sandbox: true, Cluster: w, Control: w, Operations: w, Now: func() time.Time { return now },
 		Overlay: anyOverlay, BeforeRemove: func(context.Context, string) {}, // no member has a finalizer key
+		Log:      slog.New(slog.DiscardHandler),
 		MinSlots: func(heartbeat time.Duration) int { return int(heartbeat / (100 * time.Millisecond)) },
 		Local: func() Local {
 			return Local{

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -96,6 +97,7 @@ func (e *tlsCluster) serve(t *testing.T, dir, id string) {
 		return "", false
 	})}
 	s, err := New(Config{Self: id, Cluster: e.world, Control: e.world, Operations: e.world, Now: func() time.Time { return now },
+		Log:     slog.New(slog.DiscardHandler),
 		Overlay: anyOverlay, Client: client, CAs: e.keys[id].CAs, Authority: e.keys[id]})
 	if err != nil {
 		t.Fatal(err)

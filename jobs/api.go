@@ -45,9 +45,6 @@ func Routes(c api.Config, cfg RoutesConfig) []api.Route {
 		RoutesConfig: cfg, self: c.Self, cluster: c.Cluster, control: c.Control, now: c.Now,
 		polls: make(chan struct{}, maxPolls),
 	}
-	if s.now == nil {
-		s.now = time.Now
-	}
 	const get, post, job = http.MethodGet, http.MethodPost, "/cluster/jobs/:id"
 	wait := []string{"wait"}
 	confirm := []string{api.ConfirmParameter}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -81,7 +82,10 @@ func newWorld(t *testing.T) *world {
 		if id != "w" {
 			cfg.Check = func(context.Context, fsm.JobSpec) error { return w.checkErr }
 		}
-		conf := api.Config{Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: w}}
+		conf := api.Config{
+			Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: w},
+			Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		}
 		conf.Overlay = func(string) error { return errors.ErrUnsupported }
 		conf.Extensions = []api.Extension{{Name: "jobs", Routes: Routes(conf, cfg)}}
 		var err error

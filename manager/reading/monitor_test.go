@@ -2,10 +2,12 @@ package reading
 
 import (
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -75,7 +77,10 @@ func TestRoutes(t *testing.T) {
 	}
 	for id, local := range map[string]func() wire.Reader{"m1": nil, "r1": running(1), "r2": running(2), "r4": nil} {
 		m := fakeMember{state: state}
-		conf := api.Config{Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: n}}
+		conf := api.Config{
+			Self: id, Cluster: m, Control: m, Operations: m, Client: &http.Client{Transport: n},
+			Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		}
 		conf.Overlay = func(string) error { return errors.ErrUnsupported }
 		conf.Extensions = []api.Extension{Extension(conf, local)}
 		var err error
