@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -49,6 +50,7 @@ func bubble(t *testing.T, change func(*fsm.JobSpec), work executorFunc, test fun
 			Member: here.Member, Incarnation: here.Incarnation, Cluster: r, Dir: filepath.Join(dir, "work"),
 			Logs: Logs(filepath.Join(dir, "logs")), Executors: map[fsm.JobKind]Executor{fsm.JobCommand: work},
 			Placeholders: func(string) *strings.Replacer { return strings.NewReplacer("***API_KEY***", apiKey) },
+			Started:      func(time.Duration) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		}
 		spec := fsm.JobSpec{ID: "j", Kind: fsm.JobCommand, HasProgram: true, Timeout: 3_600_000, Backoff: 1000}
 		if change != nil {

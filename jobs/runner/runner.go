@@ -23,7 +23,7 @@ type Cluster interface {
 	Propose(ctx context.Context, c fsm.Command, key string) (uint64, error)
 }
 
-// Config configures a Runner.
+// Config configures a Runner. Its functions and Log are required.
 type Config struct {
 	Member      string
 	Incarnation string
@@ -34,12 +34,12 @@ type Config struct {
 	Logs Logs   // "": output is dropped
 	Node string // the URL of this member's chain API
 
-	// Placeholders returns what expands the placeholders that earlier releases stored for a job. It may be nil.
+	// Placeholders returns what expands the placeholders that earlier releases stored for a job.
 	Placeholders func(job string) *strings.Replacer
 
-	Started func(delay time.Duration) // receives the delay of each run's first attempt; may be nil
-	Now     func() time.Time          // nil: time.Now
-	Log     *slog.Logger              // nil: none
+	Started func(delay time.Duration) // receives the delay of each run's first attempt
+	Now     func() time.Time
+	Log     *slog.Logger
 }
 
 // Runner runs this process's attempts.
@@ -47,15 +47,6 @@ type Runner struct{ cfg Config }
 
 // New returns a runner. It touches no file until an attempt needs one.
 func New(cfg Config) *Runner {
-	if cfg.Now == nil {
-		cfg.Now = time.Now
-	}
-	if cfg.Placeholders == nil {
-		cfg.Placeholders = func(string) *strings.Replacer { return strings.NewReplacer() }
-	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
 	return &Runner{cfg}
 }
 

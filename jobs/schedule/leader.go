@@ -21,14 +21,14 @@ type Cluster interface {
 	Peers() map[string]health.Peer
 }
 
-// Config configures Lead.
+// Config configures Lead. All fields are required.
 type Config struct {
 	Cluster Cluster
-	Clock   func() (wrong bool, skew time.Duration) // as control.Manager.Clock; nil: the clock is right
-	Now     func() time.Time                        // with a monotonic reading; nil: time.Now
-	Log     *slog.Logger                            // nil: none
+	Clock   func() (wrong bool, skew time.Duration) // as control.Manager.Clock
+	Now     func() time.Time                        // with a monotonic reading
+	Log     *slog.Logger
 
-	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow this leader
+	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy
 }
 
 const (
@@ -46,18 +46,6 @@ const (
 // member finished applying earlier leaders' entries. Without jobs, it only checks for cluster outages and records them
 // (outage.go).
 func Lead(ctx context.Context, c Config, since time.Time) {
-	if c.Clock == nil {
-		c.Clock = func() (bool, time.Duration) { return false, 0 }
-	}
-	if c.FollowedBy == nil {
-		c.FollowedBy = func(string) bool { return true }
-	}
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
 	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, retries: map[string]retry{},
 		results: make(chan proposalResult)}
 	defer l.proposals.Wait()

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -130,7 +132,9 @@ func (w *world) start(id string) {
 		w.Fatal(err)
 	}
 	r := runner.New(runner.Config{Member: id, Incarnation: p.incarnation, Cluster: p, Dir: w.dir, Now: p.now,
-		Executors: map[fsm.JobKind]runner.Executor{fsm.JobAction: p, fsm.JobCommand: p}})
+		Started: func(time.Duration) {}, Log: slog.New(slog.DiscardHandler),
+		Placeholders: func(string) *strings.Replacer { return strings.NewReplacer() },
+		Executors:    map[fsm.JobKind]runner.Executor{fsm.JobAction: p, fsm.JobCommand: p}})
 	w.wg.Go(func() { r.Run(p.ctx) })
 }
 
@@ -145,7 +149,10 @@ func (w *world) lead(id string) {
 		return off, 0
 	}
 	diverged := w.diverged
-	c := schedule.Config{Cluster: p, Clock: clock, Now: p.now, FollowedBy: func(id string) bool { return id != diverged }}
+	c := schedule.Config{
+		Cluster: p, Clock: clock, Now: p.now, FollowedBy: func(id string) bool { return id != diverged },
+		Log: slog.New(slog.DiscardHandler),
+	}
 	w.wg.Go(func() { schedule.Lead(ctx, c, p.now()) })
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -133,6 +134,8 @@ func (w *world) start(m *member) error {
 		if runsJobs {
 			runner.New(runner.Config{
 				Member: id, Incarnation: c.Incarnation, Cluster: replicated, Dir: w.jobsDir, Now: c.Now,
+				Started: func(time.Duration) {}, Log: slog.New(slog.DiscardHandler),
+				Placeholders: func(string) *strings.Replacer { return strings.NewReplacer() },
 				Executors: map[fsm.JobKind]runner.Executor{
 					fsm.JobCommand: idleCommand{}, fsm.JobAction: payer{&w.payments, replicated, w.sched.NoBlockLog},
 				},
