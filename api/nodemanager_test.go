@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -177,6 +178,7 @@ func TestResumeGivesUpNoFinalBlock(t *testing.T) {
 		manager, err := control.NewManager(control.Config{
 			Record: w.State.Members["w"], Cluster: group, Now: func() time.Time { return later }, MinSlots: 4,
 			Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
+			Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -94,6 +95,7 @@ func onFrozenLog(t *testing.T, version int, edit func(*oldCluster), check func(*
 		record := fsm.Member{ID: "m1", Incarnation: strings.Repeat("9", 32), Witness: true, EntryVersion: fsm.EntryVersion}
 		m, err := control.NewManager(control.Config{
 			Record: record, Cluster: o, OnFatal: o.exit, Jumped: func() bool { return false }, MinSlots: 1,
+			Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)

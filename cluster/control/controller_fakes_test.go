@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"testing"
@@ -126,6 +127,12 @@ func newTestManager(t *testing.T, c Config) *Manager {
 	t.Helper()
 	if c.Jumped == nil {
 		c.Jumped = func() bool { return false }
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(err error) { t.Errorf("fatal: %v", err) }

@@ -1,14 +1,18 @@
 package control
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/fsm"
 )
 
 func TestNewManagerRequiresTheOptionsOfItsRules(t *testing.T) {
 	for option, remove := range map[string]func(*Config){
+		"Now":      func(c *Config) { c.Now = nil },
+		"Log":      func(c *Config) { c.Log = nil },
 		"Jumped":   func(c *Config) { c.Jumped = nil },
 		"OnFatal":  func(c *Config) { c.OnFatal = nil },
 		"MinSlots": func(c *Config) { c.MinSlots = 0 },
@@ -17,7 +21,7 @@ func TestNewManagerRequiresTheOptionsOfItsRules(t *testing.T) {
 	} {
 		c := Config{
 			Record: fsm.Member{ID: "a"}, Jumped: func() bool { return false }, OnFatal: func(error) {}, MinSlots: 4,
-			Node: newNodeos(), Gate: newSigner(),
+			Node: newNodeos(), Gate: newSigner(), Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		}
 		if err := c.validate(); err != nil {
 			t.Fatal(err)

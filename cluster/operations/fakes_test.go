@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,6 +122,7 @@ func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 		Cluster: g, Node: node, Gate: gate,
 		Now: now, MinSlots: fsm.DefaultSlots,
 		Jumped: func() bool { return false }, OnFatal: func(err error) { t.Errorf("fatal: %v", err) },
+		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -129,6 +131,7 @@ func newMachine(t *testing.T, g *group, id, incarnation string) *machine {
 	m.Coordinator, err = New(Config{
 		ID: id, Incarnation: incarnation, Cluster: g, Lease: m.manager, Node: node, Gate: gate,
 		Updater: newFakeHome(), BeforeStop: func(context.Context) {}, Now: func() time.Time { return testNow },
+		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
