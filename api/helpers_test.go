@@ -24,6 +24,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/metrics"
+	"roundtable/node/gate"
 )
 
 func TestMain(m *testing.M) {
@@ -211,7 +212,7 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: status.LocalDB{Size: 10, Used: 7, Free: 3}, SnapshotAge: 60,
 					Disks: []LocalDisk{{"/data", 10, 4}},
 				},
-				Gate: &LocalGate{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
+				Gate: &gate.Metrics{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
 					SignSeconds: metrics.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1},
 						Count: 42, Sum: time.Second}},
 			}

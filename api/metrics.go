@@ -69,7 +69,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		out.Flag(metricStandstill, v.State.IsStoppedOrPaused(v.Self, v.Now.UnixMilli()))
 	}
 	if g := local.Gate; g != nil {
-		g.collect(v, out)
+		collectGate(g, v, out)
 	}
 	if p := s.cfg.Public(); p != nil {
 		p.collect(out)

@@ -4,12 +4,13 @@ import (
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/internal/metrics"
+	"roundtable/node/gate"
 )
 
 // Local is the current state of this manager's node and gate.
 type Local struct {
-	Node *LocalNode // nil for a witness
-	Gate *LocalGate // nil for a witness, a reader, or a node that is kept from signing only by pausing it
+	Node *LocalNode    // nil for a witness
+	Gate *gate.Metrics // nil for a witness, a reader, or a node that is kept from signing only by pausing it
 
 	TemplateLists []string // see wire.ClusterConfig
 }
@@ -40,17 +41,6 @@ type LocalDisk struct {
 
 // NodeStates lists the values of LocalNode.State.
 var NodeStates = []string{"stopped", "starting", "running", "stopping", "backoff", "failed"}
-
-// LocalGate is the state of the gate. Counts are since this manager started.
-type LocalGate struct {
-	Open        bool
-	Sealed      string // why the gate is closed until the manager restarts, or ""
-	Signatures  uint64
-	Refused     map[string]uint64 // by reason
-	Mismatches  uint64
-	SignSeconds metrics.Distribution
-	WaitSeconds metrics.Distribution // time that requests waited for a lease extension
-}
 
 func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {
 	running := n.State == "running"
@@ -96,7 +86,7 @@ func collectDB(d status.LocalDB, out metrics.Writer) {
 	out.Value(metricDBSize, float64(d.Reclaimable), "reclaimable")
 }
 
-func (g *LocalGate) collect(v *status.Snapshot, out metrics.Writer) {
+func collectGate(g *gate.Metrics, v *status.Snapshot, out metrics.Writer) {
 	out.Flag(metricGateOpen, g.Open)
 	out.Flag(metricGateSealed, g.Sealed != "" || v.Peers[v.Self].Report.Sealed != "")
 	out.Count(metricSignatures, g.Signatures)
