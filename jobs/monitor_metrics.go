@@ -62,11 +62,7 @@ type Metrics struct {
 
 // NewMetrics returns a collector that uses c's Cluster and Now. delays reads this member's start delays.
 func NewMetrics(c api.Config, delays func() metrics.Distribution) *Metrics {
-	m := &Metrics{cluster: c.Cluster, now: c.Now, delays: delays}
-	if m.now == nil {
-		m.now = time.Now
-	}
-	return m
+	return &Metrics{cluster: c.Cluster, now: c.Now, delays: delays}
 }
 
 // Describe implements prometheus.Collector.
