@@ -89,7 +89,8 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 	s, own := w.serverAfter(t, 20*time.Second), &counting{world: w}
 	s.cfg.Control = own
 	srv := listen(t, s)
-	if r := s.status.Snapshot().Round(); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: status.FormatSlot(first)}}) || !hasAlert(s, wire.AlertSlotsNotCounted) {
+	if r := s.status.Snapshot().Round(); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: status.FormatSlot(first)}}) ||
+		!hasAlert(s, wire.AlertSlotsNotCounted) {
 		t.Errorf("without an own count: %+v, %v", r.Uncounted, s.Alerts())
 	}
 	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 20")

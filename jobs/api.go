@@ -13,8 +13,8 @@ import (
 	"roundtable/jobs/runner"
 )
 
-// This file serves the HTTP API for jobs: the operator's routes under /cluster/jobs, and the remote workers'
-// routes under /cluster/work. Every member serves all of them from its own copy of the state.
+// The files api*.go serve the operator's routes under /cluster/jobs, and the remote workers' routes under
+// /cluster/work. Every member serves all of them from its own copy of the state.
 
 // RoutesConfig is what the routes need besides the API's own configuration.
 type RoutesConfig struct {
