@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 func closeSandbox(t *testing.T, s *Sandbox) {
@@ -26,7 +26,7 @@ func closeSandbox(t *testing.T, s *Sandbox) {
 // nothing may be signed twice, and nothing may be left behind.
 func TestNamespaces(t *testing.T) {
 	needBridge(t)
-	bin, before := binaries.Build(t, "cmd/roundtable", "cmd/"+StandIn), hostInterfaces(t)
+	bin, before := kit.BuildPrograms(t, "cmd/roundtable", "cmd/"+StandIn), hostInterfaces(t)
 	s, err := NewSandbox(Options{Dir: t.TempDir(), Roundtable: filepath.Join(bin, "roundtable"), Nodeos: filepath.Join(bin, "simnodeos"), Namespaces: true, Keosd: true})
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestNamespaces(t *testing.T) {
 // TestNamespacesOfAFailedStart closes a sandbox whose network and other producers run, but whose managers cannot start.
 func TestNamespacesOfAFailedStart(t *testing.T) {
 	needBridge(t)
-	bin := binaries.Build(t, "cmd/"+StandIn)
+	bin := kit.BuildPrograms(t, "cmd/"+StandIn)
 	broken := filepath.Join(t.TempDir(), "roundtable")
 	if err := os.WriteFile(broken, []byte("no program"), 0o600); err != nil {
 		t.Fatal(err)

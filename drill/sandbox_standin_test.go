@@ -11,14 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
 // TestOneProgram: a lone copy of roundtable runs a cluster with its nodes and prints how to use it. The sandbox
 // distinguishes a node from its manager and the manager's workers, which run the same file.
 func TestOneProgram(t *testing.T) {
-	built := binaries.Build(t, "cmd/roundtable")
+	built := kit.BuildPrograms(t, "cmd/roundtable")
 	text, err := os.ReadFile(filepath.Join(built, "roundtable"))
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
@@ -18,7 +17,7 @@ func TestDetachWithStalePeers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	detachWithStalePeers(t, filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos"))
+	detachWithStalePeers(t, filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos"))
 }
 
 func TestOnARealNodeosDetachWithStalePeers(t *testing.T) {
@@ -32,7 +31,7 @@ func TestOnARealNodeosDetachWithStalePeers(t *testing.T) {
 // detachWithStalePeers attaches a producer at the second try, and detaches it at the third: first its old peer is gone,
 // then that port accepts connections but sends nothing, and then the peer is right again.
 func detachWithStalePeers(t *testing.T, nodeos string) {
-	opts := Options{Nodeos: nodeos, Roundtable: filepath.Join(binaries.Build(t, "cmd/roundtable"), "roundtable")}
+	opts := Options{Nodeos: nodeos, Roundtable: filepath.Join(kit.BuildPrograms(t, "cmd/roundtable"), "roundtable")}
 	withOutside(&opts)
 	s, err := NewSandbox(opts)
 	v := movingVoter{&drill{Sandbox: s}, t}

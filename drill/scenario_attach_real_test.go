@@ -17,7 +17,6 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach/running"
 	"roundtable/node/tx"
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
@@ -72,7 +71,7 @@ func newMovingVoter(t *testing.T) movingVoter {
 	if node.IsLeap5(t.Context(), node.Program{Path: nodeos}) {
 		t.Skip("Leap has no finalizers")
 	}
-	opts := Options{Nodeos: nodeos, Roundtable: filepath.Join(binaries.Build(t, "cmd/roundtable"), "roundtable")}
+	opts := Options{Nodeos: nodeos, Roundtable: filepath.Join(kit.BuildPrograms(t, "cmd/roundtable"), "roundtable")}
 	withOutside(&opts)
 	s, err := NewSandbox(opts)
 	v := movingVoter{&drill{Sandbox: s}, t}

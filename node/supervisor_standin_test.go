@@ -13,14 +13,13 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/durable"
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
 // buildSim builds simnodeos: not for -short.
 func buildSim(t *testing.T) string {
 	t.Helper()
-	return filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	return filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 }
 
 func newGenesis(t *testing.T) string {

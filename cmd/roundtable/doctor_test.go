@@ -21,7 +21,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach"
 	"roundtable/node/attach/running"
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 func printed(r doctor.Report, quiet bool) string {
@@ -291,7 +291,7 @@ func TestDoctorExitCode(t *testing.T) {
 }
 
 func TestDoctorRunsNodeos(t *testing.T) {
-	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	sim := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	p := newPatient(t)
 	p.host.CheckProgram, p.host.Rehearse = node.CheckProgram, attach.Rehearsal.Run
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@"`)

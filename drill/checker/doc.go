@@ -2,5 +2,5 @@
 // nodes' ledgers, their final chains and the epochs of the lease.
 //
 // It imports nothing from this module, not even the slot arithmetic, so that a bug in the product cannot hide itself.
-// test/arch_test.go enforces that.
+// test/source/arch_test.go enforces that.
 package checker

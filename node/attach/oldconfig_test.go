@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"roundtable/chain/nodeargs"
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 func TestDetachTriesTheOldConfiguration(t *testing.T) {
-	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	sim := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	for name, c := range map[string]struct{ config, want string }{
 		"unchanged":         {liveINI, "<nil>"},
 		"an unknown option": {producerINI + "chain-state-db-size = 1\n", "not start: unknown option chain-state-db-size"},

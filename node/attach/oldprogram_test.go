@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 // memberAt is a cluster that only knows where its member's node answers.
@@ -22,7 +22,7 @@ func (m memberAt) State(context.Context) (State, error) {
 }
 
 func TestDetachChecksTheOldProgram(t *testing.T) {
-	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	sim := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	nodeos := func(version, build string) string {
 		return fmt.Sprintf("#!/bin/sh\nexec %s --sim-calibration 0s --sim-version %s --sim-build %s \"$@\"\n", sim, version, build)
 	}
@@ -98,7 +98,7 @@ func TestTheRecordHasTheProgramThatTheOldNodeStarts(t *testing.T) {
 	m.contains(m.plan().record.Program, "DIR/bin/nodeos")
 	m.options.Program = m.write("bin/wrapper", fakeNodeos)
 	m.contains(m.plan().record.Program, "DIR/bin/wrapper")
-	m.options.Program = filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	m.options.Program = filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	m.chain.change(func() { m.chain.version = "" }) // whichever it is
 	m.contains(m.plan().record.Program, "DIR/bin/nodeos")
 }

@@ -12,7 +12,6 @@ import (
 
 	"roundtable/internal/instance"
 	"roundtable/node"
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
@@ -63,7 +62,7 @@ func TestSandboxOfTheRehearsal(t *testing.T) {
 
 // TestLookRunsNodeos makes plans with the stand-in, or with the real nodeos that ROUNDTABLE_TEST_NODEOS names.
 func TestLookRunsNodeos(t *testing.T) {
-	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	sim := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	program := cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS"), sim)
 	for name, c := range map[string]struct{ config, wrapper, refusal string }{
 		"good":           {config: liveINI},

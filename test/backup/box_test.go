@@ -13,16 +13,16 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/test/binaries"
 	"roundtable/test/box"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(5)
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+	kit.SetParallel(5)
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
 // endTime is the limit for an operation to end once the killed process is back.

@@ -7,13 +7,13 @@ import (
 
 	"go.uber.org/goleak"
 
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	code := binaries.Main(m, &built, "cmd/simnodeos", "test/baseline/cmd/baseline")
+	code := kit.RunWithPrograms(m, &built, "cmd/simnodeos", "test/baseline/cmd/baseline")
 	if code == 0 {
 		if err := goleak.Find(); err != nil {
 			fmt.Fprintln(os.Stderr, err)

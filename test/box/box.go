@@ -26,11 +26,12 @@ type Box struct {
 	T     *testing.T
 	First uint64 // the first slot that CheckSlots looks at
 
+	programs      string
 	custom        *customSetup // nil in the default setup
 	hasNamespaces bool
 }
 
-// New creates a sandbox without starting it. programs is the folder with the binaries (see test/binaries). The
+// New creates a sandbox without starting it. programs is the folder with the binaries (see Main). The
 // sandbox's processes are killed at the end of the test, and its folder is kept if the test failed.
 func New(t *testing.T, programs string, o drill.Options) *Box {
 	t.Helper()
@@ -46,7 +47,7 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 	for _, m := range s.Managers() {
 		setup.LinkHome(t, m.Home)
 	}
-	b := &Box{Sandbox: s, T: t, custom: custom, hasNamespaces: o.Namespaces}
+	b := &Box{Sandbox: s, T: t, programs: programs, custom: custom, hasNamespaces: o.Namespaces}
 	began := time.Now()
 	WatchStalls(t)
 	key := strings.TrimSpace(kit.ReadFile(t, b.KeyFile()))

@@ -14,7 +14,6 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/test/binaries"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 	"roundtable/test/setup"
@@ -23,8 +22,8 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(6)
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+	kit.SetParallel(6)
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
 const patience = 60 * time.Second

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/test/stranger"
+	"roundtable/test/box"
 )
 
 func (c *cluster) disconnect(m *drill.Member, from ...*drill.Member) {
@@ -23,7 +23,7 @@ func aSecondSigner(c *cluster) {
 	c.here = c.first
 	var doubled, sealed advice
 	c.T.Run("until it is stopped", func(t *testing.T) {
-		stranger.Rogue(t, c.Sandbox, filepath.Join(built, "simnodeos"))
+		box.StartRogue(t, c.Sandbox, filepath.Join(built, "simnodeos"))
 		doubled, sealed = c.alert("double_signed"), c.alert("gate_sealed")
 	})
 	// With a sole producer, a node may have finalized the other signer's fork.

@@ -90,10 +90,10 @@ var (
 
 // elsewhere has the rows that are tests of other packages, as FILE:TEST.
 var elsewhere = map[string]string{
-	"last_resort_sent":     "lastresort/lastresort_test.go:TestOnlyTheChainDecides",
-	"last_resort_unready":  "lastresort/lastresort_test.go:TestOnlyTheChainDecides",
-	"signing_key_missing":  "signingkey_test.go:TestAKeyThatIsAddedTooLate",
-	"signing_key_retained": "signingkey_test.go:TestAKeyThatIsRemovedTooEarly",
+	"last_resort_sent":     "jobs/lastresort_test.go:TestOnlyTheChainDecides",
+	"last_resort_unready":  "jobs/lastresort_test.go:TestOnlyTheChainDecides",
+	"signing_key_missing":  "cluster/signingkey_test.go:TestAKeyThatIsAddedTooLate",
+	"signing_key_retained": "cluster/signingkey_test.go:TestAKeyThatIsRemovedTooEarly",
 	"job_in_doubt":         "jobs/recover_test.go:TestARecoveryPaysNothingAgain",
 	"reader_gap":           "reader/hold_test.go:TestAGapIsFilledByAReplay",
 	"reader_node_held":     "reader/hold_test.go:TestTheNodeIsHeld",

@@ -6,11 +6,11 @@ import (
 	"os"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/box"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }

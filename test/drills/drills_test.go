@@ -13,14 +13,15 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/test/binaries"
+	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(6)
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos", "test/baseline/cmd/baseline"))
+	kit.SetParallel(6)
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos", "test/baseline/cmd/baseline"))
 }
 
 // faultLength outlasts every limit, so a fault that the cluster merely waits out fails its drill.

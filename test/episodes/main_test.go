@@ -9,7 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 var built string
@@ -18,10 +19,10 @@ var built string
 const inNamespace = "ROUNDTABLE_TEST_OWN_MOUNTS"
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(4)
+	kit.SetParallel(4)
 	flag.Parse()
 	if testing.Short() || os.Geteuid() != 0 || os.Getenv(inNamespace) != "" {
-		os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+		os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 	}
 	// In a namespace of their own, the members' disks disappear however the tests end.
 	runtime.LockOSThread()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/test/binaries"
 	"roundtable/test/fakes"
+	"roundtable/test/kit"
 	"roundtable/test/setup"
 )
 
@@ -21,7 +21,7 @@ const (
 // TestChecklist moves a running producer into a cluster by docs/install.md, follows the production checklist, and then
 // lives through a first month. With -v, it prints each screen.
 func TestChecklist(t *testing.T) {
-	nodeos := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	nodeos := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	needLinkFaults(t)
 	fakes.InstallS3()
 	oldestDebian.need(t, "v0.0.1", "v0.0.2")

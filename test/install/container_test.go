@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
@@ -109,7 +108,7 @@ func TestAContainerIsAttachedRecreatedAndDetached(t *testing.T) {
 
 func newDockerNode(t *testing.T) *dockerNode {
 	t.Helper()
-	programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
+	programs := kit.BuildPrograms(t, "cmd/roundtable", "cmd/simnodeos")
 	shell := kit.FindTool(t, "busybox", "busybox-static")
 	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)

@@ -9,14 +9,14 @@ import (
 	"sync"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/kit"
 )
 
 // releases is the folder with the releases of this run.
 var releases string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(3)
+	kit.SetParallel(3)
 	os.Exit(func() int {
 		var err error
 		if given := os.Getenv("ROUNDTABLE_TEST_RELEASES"); given != "" { // CI builds them once for all processes

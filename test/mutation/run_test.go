@@ -86,7 +86,7 @@ func TestMutants(t *testing.T) {
 }
 
 // clusterPackages start clusters of real processes, which a compiler beside them would disturb.
-var clusterPackages = []string{"test", "test/drills"}
+var clusterPackages = []string{"test/cluster", "test/drills"}
 
 // summarize logs the totals of the mutants that were caught, and writes their table if asked.
 func summarize(t *testing.T, findings []finding, table bool) {

@@ -24,7 +24,6 @@ import (
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/local"
-	"roundtable/test/binaries"
 	"roundtable/test/kit"
 )
 
@@ -61,7 +60,7 @@ var simnodeos = sync.OnceValues(func() (bin string, err error) {
 
 // Main runs the tests of a package.
 func Main(m *testing.M) {
-	binaries.Parallel(6)
+	kit.SetParallel(6)
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if simDir != "" {
 			_ = os.RemoveAll(simDir)

@@ -16,7 +16,6 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
-	"roundtable/test/stranger"
 )
 
 // undrilled are the alerts that no drill can cause, with the reason; TestAlertRules covers them.
@@ -44,7 +43,7 @@ var undrilled = map[string]string{
 	"MemberDegraded":       "it takes failing writes, as in the drill log-stuck",
 	"StatusAlert":          "TestEveryAlertReachesPrometheus covers it",
 	"FeatureStopped":       "it takes a bug in a manager",
-	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
+	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/jobs",
 	"LastResortUnready":    "it takes five minutes",
 	"ReaderDown":           "it takes a reader that stays down; its manager starts it again at once",
 	"ReaderGap":            "it takes five minutes",
@@ -179,7 +178,7 @@ func babble(t *testing.T, m *drill.Member) {
 	t.Helper()
 	at := time.Now().UTC().Format("2006-01-02T15:04:05.000")
 	line := "\ninfo  " + at + " nodeos    main.cpp:1                    main                 ] a line"
-	box.Must(t, stranger.Attack(t.Context(), m, line+"\nanother kind of line\nand one more\n"))
+	box.Must(t, box.InjectLogLine(t.Context(), m, line+"\nanother kind of line\nand one more\n"))
 }
 
 // TestMembersDown repeatedly kills a standby's manager, then stops it and also the lease holder's, and brings both back.
@@ -280,7 +279,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 	b.AwaitHealthy()
 	t.Run("key", func(t *testing.T) {
 		p := b.watch(t, keyStolen...)
-		stranger.Rogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))
+		box.StartRogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))
 		p.fires(t, 40*time.Second, keyStolen...)
 		for _, other := range oneDown { // two signers may cause other alerts, but no member is down
 			fired, err := p.fired(t.Context())

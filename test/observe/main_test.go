@@ -7,15 +7,15 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/test/binaries"
 	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(4)
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+	kit.SetParallel(4)
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
 // sandbox is a sandbox of real processes.

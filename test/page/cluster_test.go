@@ -14,8 +14,8 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/test/binaries"
 	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 // screenState is what a person reads on the page.
@@ -96,7 +96,7 @@ func differs(s screenState, o drill.Overview) string {
 // which also costs the quorum, and the recovery.
 func TestCluster(t *testing.T) {
 	b := openBrowser(t)
-	programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
+	programs := kit.BuildPrograms(t, "cmd/roundtable", "cmd/simnodeos")
 	c := box.New(t, programs, drill.Options{Producers: 21, Secure: true})
 	c.Up()
 	to := c.Other(c.View().Holder())

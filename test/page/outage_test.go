@@ -7,8 +7,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/drill"
-	"roundtable/test/binaries"
 	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 // outageFaultsScript lists what an operator would miss, or have to read past, on the first screen.
@@ -39,7 +39,7 @@ func TestOutages(t *testing.T) {
 	} {
 		t.Run(outage.name, func(t *testing.T) {
 			b := openBrowser(t)
-			programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
+			programs := kit.BuildPrograms(t, "cmd/roundtable", "cmd/simnodeos")
 			c := box.New(t, programs, drill.Options{Producers: 4, Wire: true, Keosd: true, Secure: true})
 			c.Up()
 			for _, m := range c.Members {

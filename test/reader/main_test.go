@@ -4,12 +4,13 @@ import (
 	"os"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/box"
+	"roundtable/test/kit"
 )
 
 var built string
 
 func TestMain(m *testing.M) {
-	binaries.Parallel(2)
-	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+	kit.SetParallel(2)
+	os.Exit(box.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }

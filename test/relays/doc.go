@@ -1,2 +1,2 @@
-// Package relays tests clusters without a producer, and clusters with one node, with real processes.
+// Package relays tests clusters without a producer, clusters with one node, and the public API, with real processes.
 package relays

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"roundtable/test/binaries"
+	"roundtable/test/box"
 )
 
 var (
@@ -14,4 +14,4 @@ var (
 	stateMiB = flag.Int("state-mib", 2048, "the least size of the large state")
 )
 
-func TestMain(m *testing.M) { os.Exit(binaries.Main(m, &built, "cmd/roundtable")) }
+func TestMain(m *testing.M) { os.Exit(box.Main(m, &built, "cmd/roundtable")) }
