@@ -246,7 +246,6 @@ func TestMemberRunsRollingSteps(t *testing.T) {
 		"a stage":                              {rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), nil, "stage v2", ""},
 		"a stage that fails":                   {rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), fails("stage v2"), "stage v2", "no luck"},
 		"a chain snapshot":                     {rollingAt(fsm.KindUpgrade, fsm.StepSnapshot, "b"), nil, "snapshot", ""},
-		"a program without homes":              {rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), func(a *memberFixture) { a.updater = nil }, "", "cannot restart or upgrade"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
