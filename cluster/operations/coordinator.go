@@ -136,9 +136,7 @@ func (m *Coordinator) Run(ctx context.Context) {
 		wg.Go(func() { m.restores.run(ctx) })
 		wg.Go(func() { m.takeSnapshots(ctx) })
 	}
-	if m.updater != nil {
-		wg.Go(func() { m.lease.Loop(ctx, &updaterReporter{m}, m.updater.Changed) })
-	}
+	wg.Go(func() { m.lease.Loop(ctx, &updaterReporter{m}, m.updater.Changed) })
 	wg.Wait()
 }
 

@@ -160,7 +160,7 @@ func (c *rollingMember) standAside(ctx context.Context, s *fsm.State, fork fsm.O
 // idle is what a member does while it has no part in any step.
 func (c *rollingMember) idle(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	fork, ok := s.HardFork()
-	if ok && c.updater != nil && !slices.Contains(fork.Roll.Done, c.id) {
+	if ok && !slices.Contains(fork.Roll.Done, c.id) {
 		return c.standAside(ctx, s, fork)
 	}
 	c.inheritPause(s)

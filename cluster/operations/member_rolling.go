@@ -72,9 +72,6 @@ func urgency(step string) int {
 }
 
 func (c *rollingMember) work(ctx context.Context, j *stepRun) (summary string, err error) {
-	if c.updater == nil {
-		return "", errors.New("this manager cannot restart or upgrade its node")
-	}
 	switch j.step {
 	case fsm.StepStage:
 		if j.roll.Upgrade.HardFork {
@@ -412,7 +409,7 @@ func (c *rollingMember) allNodesHave(num uint32) bool {
 
 // disarm cancels the scheduled pause once the hard fork has been called off.
 func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
-	if c.armedBy == 0 || c.updater == nil {
+	if c.armedBy == 0 {
 		return nil
 	}
 	o, _ := s.Operation(c.armedBy)

@@ -209,9 +209,6 @@ func (c *taskMember) stoppedContext(ctx context.Context, j *stepRun) (context.Co
 func (c *taskMember) runWithNodeStopped(
 	ctx context.Context, j *stepRun, work func() error,
 ) (workStarted bool, err error) {
-	if c.updater == nil {
-		return false, errors.New("this manager cannot check its node after a restart, so it does not stop it")
-	}
 	c.pauseAt(ctx, "stop "+j.step)
 	if j.task.Cancel {
 		j.interrupt(errCanceled)

@@ -143,7 +143,7 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Assign
 // extraTime returns by how much this member's limit for a restart exceeds the operation's. That one comes from the member
 // that started the operation, which may be a witness and so know nothing about nodes.
 func (c *stepRunner) extraTime(o fsm.Operation) time.Duration {
-	if !o.Rolling() || !fsm.TraitsOfStep(o.Current().Name).RollsOne() || c.updater == nil {
+	if !o.Rolling() || !fsm.TraitsOfStep(o.Current().Name).RollsOne() {
 		return 0
 	}
 	return c.updater.View().Limit - time.Duration(o.Roll.Limit)*time.Millisecond
