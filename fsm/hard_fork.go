@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // Several controllers must agree on whether a hard fork is so near that optional work must keep away, and on which
@@ -16,7 +15,7 @@ const (
 	HardForkRefreshBlocks = 1200
 	// hardForkExclusionTime is how long after a hard fork a node that has missed it gets no lease. Later its head
 	// decides, as for any node, so that a node that can follow the chain is never kept from producing for good.
-	hardForkExclusionTime = 10 * time.Minute
+	hardForkExclusionTime = 10 * 60_000 // ms
 )
 
 // IsHardFork reports whether an operation is a hard fork.
@@ -68,12 +67,12 @@ func LeftBehindByHardFork(s *State, fork Operation, id string) bool {
 
 // ExcludedByHardFork reports whether a member must not get the lease, because it would continue the chain with the version from
 // before a hard fork that the others have just passed.
-func ExcludedByHardFork(s *State, id string, now time.Time) bool {
+func ExcludedByHardFork(s *State, id string, nowMillis int64) bool {
 	// After a long wait, the next operation pushes a hard fork off the list of operations.
 	fork, ok := HardForkPassed(s.KnownOperations())
 	if !ok || fork.Current().Name == StepFork { // during that step, the lease has rules of its own
 		return false
 	}
-	recent := fork.Outcome == Running || now.Sub(time.UnixMilli(fork.Ended)) < hardForkExclusionTime
+	recent := fork.Outcome == Running || nowMillis-fork.Ended < hardForkExclusionTime
 	return recent && LeftBehindByHardFork(s, fork, id)
 }

@@ -14,7 +14,7 @@ import (
 func TestPurity(t *testing.T) {
 	allowed := map[string]bool{
 		"bytes": true, "cmp": true, "encoding/json": true, "errors": true, "fmt": true, "maps": true, "slices": true, "strings": true,
-		"unicode/utf8": true, "roundtable/chain": true, "roundtable/internal/feature/opstep": true,
+		"unicode/utf8": true, "roundtable/chain": true,
 	}
 	files, err := os.ReadDir(".")
 	if err != nil {

@@ -3,14 +3,13 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"time"
 )
 
 // A plan that verifies often would download a whole data backup every time. This file says when it skips one. The
 // planner, the overdue-verification alert and the traffic estimate all use the rule.
 
 // MinVerifyInterval is how long the verification of a data backup stays valid for a plan that also verifies snapshots.
-const MinVerifyInterval = 7 * 24 * time.Hour
+const MinVerifyInterval = 7 * 24 * 3_600_000 // ms
 
 // KindsToVerify returns the kinds of completed backups that a plan's task verifies, sorted.
 func KindsToVerify(s *State, t Task) (kinds []string) {
@@ -58,5 +57,5 @@ func VerifyNotBefore(s *State, t Task, kind string) int64 {
 	if verified == 0 {
 		return 0
 	}
-	return verified + MinVerifyInterval.Milliseconds()
+	return verified + MinVerifyInterval
 }

@@ -81,6 +81,6 @@ func TestAWorkerCountsDuringALongAttempt(t *testing.T) {
 }
 
 func TestMetricsReference(t *testing.T) {
-	metricstest.CheckReference(t, "manager/internal/jobs/monitor", "Jobs",
+	metricstest.CheckReference(t, "jobs", "Jobs",
 		"The label `name` is the job's name, because Prometheus sets `job` itself.", metricSet)
 }

@@ -29,7 +29,7 @@ func TestLatencyByProducer(t *testing.T) {
 }
 
 func TestMetricsReferenceOfLatency(t *testing.T) {
-	metricstest.CheckReference(t, "manager/internal/latency", "Block latency",
+	metricstest.CheckReference(t, "manager", "Block latency",
 		"Each member with a node reports the blocks that it has received, so a standby also reports yours. `block` is "+
 			"`first` or `last`. A producer without a block in the last 13 minutes has no sample. "+
 			"[A missed round](log.md#a-missed-round) says what the latency includes.", latencyMetrics)

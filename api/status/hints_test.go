@@ -78,7 +78,7 @@ func hintsInSource(t *testing.T) map[string]string {
 			}
 		}
 	}
-	for _, folder := range []string{"api", "cluster/control", "internal/feature", "manager", "observe", "publicapi"} {
+	for _, folder := range []string{"api", "backup", "cluster", "cmd/roundtable/observe", "jobs", "manager", "node"} {
 		err := filepath.WalkDir("../../"+folder, func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 				return err

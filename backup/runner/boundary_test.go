@@ -9,7 +9,6 @@ import (
 	"go/types"
 	"io/fs"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 
 // sources is embedded rather than read from disk, so that the test also sees the overlay of a mutant.
 //
-//go:embed *.go internal
+//go:embed *.go startplan
 var sources embed.FS
 
 // destructive are the functions and methods, of any package, that move, delete or overwrite files.
@@ -86,9 +85,9 @@ func destructiveUses(file *ast.File) map[string][]string {
 func TestOnlyTheMoverTouchesTheNodesData(t *testing.T) {
 	found := map[string][]string{}
 	paths := noderig.Must[[]string](t)(fs.Glob(sources, "*.go"))
-	paths = append(paths, noderig.Must[[]string](t)(fs.Glob(sources, "internal/*/*.go"))...)
+	paths = append(paths, noderig.Must[[]string](t)(fs.Glob(sources, "startplan/*.go"))...)
 	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "internal/nodedata" {
+		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		text := noderig.Must[[]byte](t)(sources.ReadFile(path))

@@ -259,7 +259,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
 	case !planned && predatesRelease(s, id, r):
 		return "has not reported since it released the lease"
-	case !planned && fsm.ExcludedByHardFork(s, id, now):
+	case !planned && fsm.ExcludedByHardFork(s, id, now.UnixMilli()):
 		return "has missed the hard fork, and still runs the previous version"
 	case !planned:
 		return behindStateReason(s, id, r, slotAt(now))

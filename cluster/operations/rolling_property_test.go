@@ -359,7 +359,7 @@ func TestRollingProperties(t *testing.T) {
 // upgrade them afterwards, as the leader would.
 func (w *model) waitOutBench() {
 	begun := w.at
-	benched := func(id string) bool { return fsm.ExcludedByHardFork(w.s, id, w.at) }
+	benched := func(id string) bool { return fsm.ExcludedByHardFork(w.s, id, w.at.UnixMilli()) }
 	for slices.ContainsFunc(w.s.MemberIDs(), benched) {
 		w.tick()
 		if waited := w.at.Sub(begun); waited > 15*time.Minute {

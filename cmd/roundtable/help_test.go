@@ -73,7 +73,7 @@ func TestHelp(t *testing.T) {
 var mention = regexp.MustCompile(`\broundtable ([a-z]+)(?: ([a-z]+))?`)
 
 // prose are words that follow "roundtable" in a sentence.
-var prose = strings.Fields("sets may can must is was on runs binary process manager managers command commands program before cluster owns")
+var prose = strings.Fields("sets may can must is was on runs binary process manager managers command commands program before cluster owns took that")
 
 // notCommands look like commands but are not.
 var notCommands = []string{"roundtable backup repository"} // the first words of a repository's format
@@ -83,7 +83,7 @@ func TestNamedCommands(t *testing.T) {
 	root := rootCommand()
 	root.InitDefaultCompletionCmd("")
 	found := 0
-	for _, folder := range []string{"api", "backup", "cluster", "cmd/roundtable", "drill", "fsm", "manager", "node", "security"} {
+	for _, folder := range []string{"api", "backup", "cluster", "cmd/roundtable", "drill", "fsm", "internal/security", "jobs", "manager", "node"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(file string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 				return err

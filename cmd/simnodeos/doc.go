@@ -1,7 +1,7 @@
 // Command simnodeos is a TEST DOUBLE of nodeos (AntelopeIO Spring v1.2.2) and a demo chain. It imitates recordings of a
 // real nodeos (docs/design/nodeos.md): command line and config.ini, logging.json, log lines, HTTP responses, exit
 // codes, files on disk, production timing, and signature requests. It executes no WebAssembly, holds nothing of value
-// and speaks its own p2p protocol. The logic is in package sim.
+// and speaks its own p2p protocol. The logic is in package drill/standin.
 //
 // It accepts every nodeos option and ignores those that have no meaning here. Its own options (flags or config.ini
 // keys) are:
@@ -53,7 +53,7 @@
 //	                           continually and shared by all nodes; actfinkey replaces a key in it. A node with a
 //	                           signature-provider for such a key votes. A node pauses itself if votes are missing
 //	                           (production-pause-vote-timeout-ms). Lines that begin with + are the system contract's
-//	                           state: see sim/finkeys.go
+//	                           state: see drill/standin/finkeys.go
 //	--sim-deep-mind FILE       with deep-mind: play this recording (may be gzipped), one accepted block per block of the
 //	                           chain. A restart continues at the node's head with a fresh ABI dump; a replay plays its
 //	                           blocks again
@@ -66,7 +66,7 @@
 //
 // A build can set its version, and built-in arguments that precede the command line's:
 //
-//	go build -ldflags "-X roundtable/cmd/simnodeos/standin.Version=v1.2.3 -X 'roundtable/cmd/simnodeos/standin.Args=--sim-never-sync'"
+//	go build -ldflags "-X roundtable/drill/standin.Version=v1.2.3 -X 'roundtable/drill/standin.Args=--sim-never-sync'"
 //
 // Its data directory uses nodeos' file names but its own formats, except for the first bytes of blocks.log and
 // blocks.index. It reacts like nodeos to missing, truncated, damaged or mismatched files. A node can start and sync

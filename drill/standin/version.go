@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A build may set these with -ldflags "-X roundtable/cmd/simnodeos/Version=v1.2.3". Upgrade tests need builds that
+// A build may set these with -ldflags "-X roundtable/drill/standin.Version=v1.2.3". Upgrade tests need builds that
 // differ in nothing else.
 var (
 	// Version is what --version, get_info and the log show.

@@ -15,7 +15,7 @@ import (
 func buildVersion(t *testing.T, version, extra string) string {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "nodeos")
-	const vars = "roundtable/cmd/simnodeos/sim."
+	const vars = "roundtable/drill/standin."
 	build := exec.Command("go", "build", "-ldflags", "-X "+vars+"Version="+version+" -X '"+vars+"Args="+extra+"'", "-o", bin, "roundtable/cmd/simnodeos")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {

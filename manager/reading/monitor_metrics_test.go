@@ -56,7 +56,7 @@ func TestUnknownFiguresHaveNoSamples(t *testing.T) {
 }
 
 func TestMetricsReference(t *testing.T) {
-	metricstest.CheckReference(t, "manager/internal/reading/monitor", "Readers",
+	metricstest.CheckReference(t, "manager/reading", "Readers",
 		"Only a reader has these. The first four come from its manager. The others come from the reader's process: they "+
 			"are absent until it has reported, and its counters reset when it starts.", metricSet)
 }

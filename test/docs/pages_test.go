@@ -218,7 +218,7 @@ func TestLinks(t *testing.T) {
 }
 
 // ours matches the first parts of paths in this repository.
-var ours = regexp.MustCompile(`^(api|backup|chain|clock|cluster|cmd|deploy|docs|drill|fsm|manager|node|security|test)/[\w./*-]*$`)
+var ours = regexp.MustCompile(`^(api|backup|chain|cluster|cmd|config|deploy|docs|drill|fsm|internal|manager|node|test)/[\w./*-]*$`)
 
 // TestFilesExist looks up the files and folders of this repository that the text names.
 func TestFilesExist(t *testing.T) {
