@@ -92,6 +92,7 @@ create_cluster() {
 
 			[raft]
 			snapshot_threshold = 32
+			trailing_logs = 100000 # the tests replay the whole log
 
 			[backup]
 			repository = "plain"
