@@ -18,6 +18,9 @@ import (
 	"roundtable/chain"
 )
 
+// recordedKey signs the chain of the recordings.
+const recordedKey = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
+
 // recorded is a request and its response in testdata/http.
 type recorded struct {
 	Request struct {
@@ -91,7 +94,7 @@ func TestClientReadsRecordedAnswers(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 	s := must[Schedules](t)(c.Schedule(ctx))
-	if !slices.Equal(s.Active.Names(), []string{"eosio"}) || s.Active.Producers[0].Keys[0] != devPub || len(s.Pending.Producers) != 0 ||
+	if !slices.Equal(s.Active.Names(), []string{"eosio"}) || s.Active.Producers[0].Keys[0] != recordedKey || len(s.Pending.Producers) != 0 ||
 		s.Proposed == nil || s.Proposed.Version != 1 || len(s.Proposed.Producers) != 3 || s.Proposed.Producers[2].Keys[0][:5] != "EOS5Z" {
 		t.Errorf("%+v", s)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"roundtable/test/kit"
@@ -80,12 +79,5 @@ func TestEveryOptionThatIsReadMayBeAbbreviated(t *testing.T) {
 				t.Errorf("%q is not read as %s", args, c.full)
 			}
 		}
-	}
-}
-
-func TestATrialDropsAllValuesOfAnOption(t *testing.T) {
-	got := temporaryArgs([]string{"--peer-key", "a", "b", "--max-clients", "-1", "--http-max-in-flight-requests", "-1"}, false)
-	if want := []string{"--max-clients", "-1"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

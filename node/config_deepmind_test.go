@@ -110,13 +110,6 @@ func TestTiersUp(t *testing.T) {
 	}
 }
 
-func TestATrialPrintsNoDeepMind(t *testing.T) {
-	got := temporaryArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"}, false)
-	if !slices.Equal(got, []string{"--wasm-runtime=eos-vm"}) {
-		t.Errorf("%q", got)
-	}
-}
-
 func TestNoSIGHUPBeforeTheNodeIsUp(t *testing.T) {
 	r := newRig(t, "hang", func(c *Config) { c.StopTimeout = c.TermEvery })
 	r.until("a process", func(st Status) bool { return st.PID != 0 })

@@ -30,6 +30,7 @@ func IsLeap5(ctx context.Context, p Program) bool {
 	return err == nil && leap5
 }
 
+// isLeap5Version reports whether what nodeos prints for its version is that of Leap 5.0.
 func isLeap5Version(version []byte) bool {
 	v, err := ParseVersion(string(version))
 	return err == nil && v.Major == 5 && v.Minor == 0

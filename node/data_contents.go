@@ -101,8 +101,8 @@ func (l Layout) Holds() (Contents, error) {
 		path := filepath.Join(l.Snapshots, name)
 		if isUnfinishedSnapshot(name) {
 			c.Leftovers = append(c.Leftovers, path)
-		} else if m := snapshotRE.FindStringSubmatch(name); m != nil {
-			s := SnapshotFile{Path: path, ID: m[1], Num: blockNumOf(m[1])}
+		} else if id, num, ok := ParseSnapshotName(name); ok {
+			s := SnapshotFile{Path: path, ID: id, Num: num}
 			if info, err := os.Stat(path); err == nil {
 				s.Size = info.Size()
 			}
@@ -116,14 +116,6 @@ func (l Layout) Holds() (Contents, error) {
 		return Contents{}, fmt.Errorf("node: inspecting the data directory: %w", err)
 	}
 	return c, nil
-}
-
-var snapshotRE = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
-
-// blockNumOf returns the block number encoded in the first digits of a block ID.
-func blockNumOf(id string) uint32 {
-	num, _ := strconv.ParseUint(id[:min(len(id), 8)], 16, 32)
-	return uint32(num)
 }
 
 // isUnfinishedSnapshot reports whether name is an unfinished snapshot, in progress or abandoned in a crash. nodeos

@@ -1,24 +1,13 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 )
-
-func wrapperScript(t *testing.T, body string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "nodeos")
-	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+body+"\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 func TestCheckGateJudgesByTheLog(t *testing.T) {
 	sim := buildSim(t) + " --sim-calibration 0s"
@@ -67,11 +56,6 @@ func TestCheckGateLeavesNothingOfAProgramThatHangs(t *testing.T) {
 	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
 		t.Error(left, err)
 	}
-}
-
-// nodeosUnderTest is the command of a real nodeos, or of the stand-in.
-func nodeosUnderTest(t *testing.T) string {
-	return cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS"), buildSim(t)+" --sim-calibration 0s")
 }
 
 func TestCheckProgramPassesASoundNodeos(t *testing.T) {

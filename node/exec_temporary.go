@@ -82,7 +82,7 @@ type TemporaryNode struct {
 	wrapper Wrapper
 	output  outputTail
 	child   *child.Process // nil until it is started
-	signals *wrapperBypass
+	signals nodeProcess
 }
 
 // Start starts nodeos and calls await, which must return when the node is ready or has exited, or when ctx ends. A node
@@ -242,7 +242,7 @@ func (n *TemporaryNode) execute(cmd *exec.Cmd) (nodeProcess, error) {
 		return nil, err
 	}
 	n.child = c
-	n.signals = &wrapperBypass{nodeProcess: c}
+	n.signals = BypassWrapper(c)
 	if n.spec.Urgent {
 		_ = unix.Setpriority(unix.PRIO_PGRP, c.PID(), UrgentNiceness) // fails only if our priority is even lower
 	} else {
@@ -257,8 +257,7 @@ func (n *TemporaryNode) lostPort() bool {
 	if n.child.Running() {
 		return false
 	}
-	code, signal := decodeShellExit(n.child.Exit())
-	cause, _, _ := classify(code, signal, strings.Split(n.Output(), "\n"))
+	cause := ExitCause(n.child, strings.Split(n.Output(), "\n"))
 	return cause == CausePortInUse
 }
 

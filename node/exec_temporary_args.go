@@ -7,7 +7,7 @@ import (
 	"roundtable/chain/nodeargs"
 )
 
-// unsafeOptions are the real node's arguments that no temporary node gets, besides managedOptions and those for which
+// unsafeOptions are the real node's arguments that no temporary node gets, besides those for which MayBeManaged or
 // NamesResource is true.
 var unsafeOptions = []string{
 	// Folders, sockets and peers. They are listed so that an ambiguous abbreviation is recognized too.
@@ -40,7 +40,7 @@ func temporaryArgs(args []string, keepsServices bool) []string {
 }
 
 func isUnsafeOption(o nodeargs.Option) bool {
-	return o.IsShort() || o.MayBe(managedOptions...) || o.MayBe(unsafeOptions...) || NamesResource(o.Name)
+	return o.IsShort() || MayBeManaged(o) || o.MayBe(unsafeOptions...) || NamesResource(o.Name)
 }
 
 // isServiceOption also matches a part of a prefix, since nodeos accepts abbreviations.

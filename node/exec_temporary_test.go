@@ -130,3 +130,17 @@ func TestATrialStartsFromItsGenesisInAFolderOfItsOwn(t *testing.T) {
 		t.Errorf("got %q, want no folder", left)
 	}
 }
+
+func TestATrialPrintsNoDeepMind(t *testing.T) {
+	got := temporaryArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"}, false)
+	if !slices.Equal(got, []string{"--wasm-runtime=eos-vm"}) {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestATrialDropsAllValuesOfAnOption(t *testing.T) {
+	got := temporaryArgs([]string{"--peer-key", "a", "b", "--max-clients", "-1", "--http-max-in-flight-requests", "-1"}, false)
+	if want := []string{"--max-clients", "-1"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, er
 
 // run implements Trial. The Exit is non-nil only if nodeos failed to start.
 func (cfg TrialConfig) run(ctx context.Context) (info Info, exit *Exit, err error) {
-	setDefault(&cfg.StopTimeout, trialStopTimeout)
+	cfg.StopTimeout = cmp.Or(cfg.StopTimeout, trialStopTimeout)
 	t := Temporary{Program: cfg.Program, Dir: cfg.Dir, Configure: cfg.configure}
 	n, err := t.try(ctx, func(n *TemporaryNode) (portTaken bool, err error) {
 		info, exit, err = cfg.supervise(ctx, n)

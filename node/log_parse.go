@@ -204,6 +204,15 @@ func parseDigits(s string) (int, bool) {
 	return n, true
 }
 
+// ParseLogTime parses a timestamp of nodeos, which has the same form in its log and in its API.
+func ParseLogTime(s string) (time.Time, bool) {
+	milli, ok := new(timeParser).parse(s)
+	if !ok {
+		return time.Time{}, false
+	}
+	return time.UnixMilli(milli).UTC(), true
+}
+
 // timeParser parses nodeos' timestamps, which are UTC without a zone: 2026-11-21T00:33:01.270. It caches the minute,
 // which consecutive lines usually share.
 type timeParser struct {

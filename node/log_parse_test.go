@@ -12,11 +12,6 @@ import (
 	"roundtable/chain"
 )
 
-func slotOf(t testing.TB, s string) chain.Slot {
-	t.Helper()
-	return chain.SlotAt(must[time.Time](t)(time.Parse(timeLayout, s)).UnixMilli())
-}
-
 func eventOf(l LogLine) (Event, bool) { return new(timeParser).parseEvent(&l) }
 
 func TestParseLogLine(t *testing.T) {

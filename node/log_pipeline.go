@@ -160,21 +160,34 @@ func (p *Pipeline) keep(text string, lines int) {
 
 // Lines returns the last n lines, oldest first, masked and truncated to 2 KiB each; n <= 0 returns all that are kept.
 func (p *Pipeline) Lines(n int) []string {
-	lines := p.linesSince(0)
+	lines := p.LinesSince(0)
 	if n > 0 && len(lines) > n {
 		lines = lines[len(lines)-n:]
 	}
 	return lines
 }
 
-// mark returns the current position in the stream of lines, for a later call to linesSince.
-func (p *Pipeline) mark() uint64 {
+// LastActivity returns the time of the last line, or of a later Touch.
+func (p *Pipeline) LastActivity() time.Time { return time.Unix(0, p.activity.Load()) }
+
+// Touch sets LastActivity to now, so that a new process is not blamed for the silence before it.
+func (p *Pipeline) Touch() { p.activity.Store(time.Now().UnixNano()) }
+
+// HTTPUps returns the number of EventHTTPUp so far.
+func (p *Pipeline) HTTPUps() uint64 { return p.httpUps.Load() }
+
+// CountHTTPUp counts an EventHTTPUp whose line this pipeline will never read.
+func (p *Pipeline) CountHTTPUp() { p.httpUps.Add(1) }
+
+// Mark returns the current position in the stream of lines, for a later call to LinesSince.
+func (p *Pipeline) Mark() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.next
 }
 
-func (p *Pipeline) linesSince(mark uint64) []string {
+// LinesSince returns the lines after a Mark that are still kept.
+func (p *Pipeline) LinesSince(mark uint64) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := int(min(p.next-mark, uint64(min(p.recentLines, p.cfg.Lines))))

@@ -91,9 +91,9 @@ func TestPipelineCountsUnknownLinesAndKeepsTheLast(t *testing.T) {
 	if got := strings.Join(p.Lines(1), ","); got != "odd 4" {
 		t.Error(got)
 	}
-	mark := p.mark()
+	mark := p.Mark()
 	p.Line("stdout", []byte("after"))
-	if got := strings.Join(p.linesSince(mark), ","); got != "after" {
+	if got := strings.Join(p.LinesSince(mark), ","); got != "after" {
 		t.Error(got)
 	}
 	p.Close()
@@ -202,5 +202,41 @@ func BenchmarkPipelineLine(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		p.Line("stderr", line)
+	}
+}
+
+// TestSidecarFloodPushesNothingOut: excess lines of a sidecar are dropped, nodeos' own lines are not.
+func TestSidecarFloodPushesNothingOut(t *testing.T) {
+	c := &catcher{block: make(chan struct{})}
+	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
+	for range 10 * sidecarQueueSize {
+		p.SidecarLine("x", []byte("flood\n"))
+	}
+	before := p.Stats().Dropped
+	if before < 8*sidecarQueueSize {
+		t.Errorf("%d dropped", before)
+	}
+	for range recordQueueSize / 2 {
+		p.Line("stderr", []byte("info  2026-11-21T00:34:32.241 nodeos    main.cpp:158                  main                 ] nodeos started"))
+	}
+	p.SidecarLine("x", []byte("signature-provider = A=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"))
+	if now := p.Stats().Dropped; now > before+1 {
+		t.Errorf("%d of nodeos' own lines were dropped", now-before)
+	}
+	close(c.block)
+	p.Close()
+	own := 0
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, line := range c.got {
+		if strings.Contains(line, "5KQ") {
+			t.Error("a private key in the log")
+		}
+		if strings.Contains(line, "nodeos started") {
+			own++
+		}
+	}
+	if own != recordQueueSize/2 {
+		t.Errorf("%d of %d lines of nodeos", own, recordQueueSize/2)
 	}
 }

@@ -332,7 +332,7 @@ func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
 	before, _ := m.View()
 	justStarted := !before.Running
 	head := info.Head()
-	irreversible := len(m.cfg.Producers) == 0 && info.holdsBlocksBack()
+	irreversible := len(m.cfg.Producers) == 0 && holdsBlocksBack(info)
 	if irreversible {
 		if before.Irreversible && !justStarted {
 			head = before.Head

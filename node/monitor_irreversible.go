@@ -12,7 +12,7 @@ const maxProbes = chain.WindowSlots
 
 // holdsBlocksBack reports whether the node uses read-mode = irreversible, and so has blocks newer than its reported
 // head. Before Savanna, that head is about three minutes old.
-func (i Info) holdsBlocksBack() bool { return i.HeadNum == i.LIBNum && i.ForkHeadNum > i.HeadNum }
+func holdsBlocksBack(i Info) bool { return i.HeadNum == i.LIBNum && i.ForkHeadNum > i.HeadNum }
 
 // newestBlock returns the newest block that a node in irreversible mode has received. known is the previous result. The
 // blocks must be queried directly: get_info omits the newest block's time, and Spring refreshes get_info only when

@@ -25,14 +25,14 @@ type Votes struct {
 // connected to the rest of the network.
 func votesOf(f Finalizers, ours []string, account string) Votes {
 	for _, name := range ours {
-		if account == "" && cmp.Or(f.Active.keyOf(name), f.Pending.keyOf(name)) != "" {
+		if account == "" && cmp.Or(finalizerKey(f.Active, name), finalizerKey(f.Pending, name)) != "" {
 			account = name
 		}
 	}
-	v := Votes{HasOthers: f.Active.hasOthers(ours) || f.Pending.hasOthers(ours)}
+	v := Votes{HasOthers: hasOtherFinalizers(f.Active, ours) || hasOtherFinalizers(f.Pending, ours)}
 	if account != "" {
-		v.Key = f.Active.keyOf(account)
-		if next := f.Pending.keyOf(account); next != v.Key {
+		v.Key = finalizerKey(f.Active, account)
+		if next := finalizerKey(f.Pending, account); next != v.Key {
 			v.Next = next
 		}
 	}
@@ -65,8 +65,8 @@ func votersOf(f Finalizers) map[string]chain.Slot {
 	return voters
 }
 
-// keyOf returns the named finalizer's key, or "" if the policy is nil or lacks it.
-func (p *FinalizerPolicy) keyOf(name string) string {
+// finalizerKey returns the named finalizer's key, or "" if the policy is nil or lacks it.
+func finalizerKey(p *FinalizerPolicy, name string) string {
 	if p != nil {
 		for _, x := range p.Finalizers {
 			if x.Description == name {
@@ -77,8 +77,8 @@ func (p *FinalizerPolicy) keyOf(name string) string {
 	return ""
 }
 
-// hasOthers reports whether the policy, which may be nil, has a finalizer that is not ours.
-func (p *FinalizerPolicy) hasOthers(ours []string) bool {
+// hasOtherFinalizers reports whether the policy, which may be nil, has a finalizer that is not ours.
+func hasOtherFinalizers(p *FinalizerPolicy, ours []string) bool {
 	if p != nil {
 		for _, x := range p.Finalizers {
 			if !slices.Contains(ours, x.Description) {

@@ -32,7 +32,7 @@ func TestRefusals(t *testing.T) {
 		{`"eosio" signed a block at the next block time or later (2026-12-20T15:53:53.000) than the pending block time (2026-12-20T15:53:52.500)`,
 			`"eosio" signed a block at the next block time or later (2026-12-20T15:53:53.000) than the pending block time (2026-12-20T15:53:52.500)`, 0, NoVotePause},
 	} {
-		e, ok := eventOf(LogLine{Message: "Not producing block because " + c.message})
+		e, ok := ParseEvent("Not producing block because " + c.message)
 		if !ok || e.Kind != EventNotProducing || e.Reason != c.reason || e.Block.Slot != c.slot {
 			t.Errorf("%s: %v %+v", c.message, ok, e)
 		}

@@ -58,7 +58,7 @@ func (s *Supervisor) pauseKept(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if s.cfg.Client != nil && s.cfg.Client.Pause(ctx) == nil {
-		s.cfg.Pipeline.httpUps.Add(1) // the earlier manager consumed the node's "start listening" line
+		s.cfg.Pipeline.CountHTTPUp() // the earlier manager consumed the node's "start listening" line
 	}
 }
 

@@ -30,7 +30,7 @@ func checkArgs(args []string) error {
 			return fmt.Errorf("argument %s is refused: %w", word[:2], ErrOwned)
 		case len(word) > 2 && word[0] == '-' && word[1] != '-':
 			return fmt.Errorf("an argument that begins with %s is refused: %w", word[:2], errCombinedOptions)
-		case o.MayBe(managedOptions...) || written == "--":
+		case MayBeManaged(o) || written == "--":
 			return fmt.Errorf("argument %s is refused: %w", written, ErrOwned)
 		case o.MayBe("delete-all-blocks"):
 			return fmt.Errorf("argument %s is refused: %w", written, deletesBlocksError{})
@@ -57,3 +57,6 @@ var managedOptions = []string{
 	"config", "config-dir", "data-dir", "logconf", "signature-provider", "producer-name", "pause-on-startup",
 	"http-server-address", "http-category-address", "unix-socket-path", "keosd-provider-timeout",
 }
+
+// MayBeManaged reports whether an option is, or may abbreviate, one that an operator must not pass as an argument.
+func MayBeManaged(o nodeargs.Option) bool { return o.MayBe(managedOptions...) }

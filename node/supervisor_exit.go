@@ -270,6 +270,13 @@ var (
 // outOfMemoryLines are the final log lines of a nodeos that ran out of memory and left its state dirty.
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
 
+// ExitCause returns why a process that no Supervisor watched has exited, given its output.
+func ExitCause(p nodeProcess, lines []string) Cause {
+	code, signal := decodeShellExit(p.Exit())
+	cause, _, _ := classify(code, signal, lines)
+	return cause
+}
+
 // classify determines the cause of an exit from its code or signal and the output of that run.
 func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail string, suspect bool) {
 	switch sig {

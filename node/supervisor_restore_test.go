@@ -15,7 +15,7 @@ import (
 )
 
 // simRig is a supervisor with a simnodeos as a standby on a chain.
-func simRig(t *testing.T, c *simChain, peer string, change func(*Config)) *rig {
+func simRig(t *testing.T, c *SimChain, peer string, change func(*Config)) *rig {
 	t.Helper()
 	dir, http := t.TempDir(), kit.LoopbackAddress(t)
 	s := Settings{HTTP: http, P2P: kit.LoopbackAddress(t), AgentName: "b", Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}
@@ -37,19 +37,19 @@ func simRig(t *testing.T, c *simChain, peer string, change func(*Config)) *rig {
 
 // TestRestoredNode: a standby starts from another node's data and from its snapshot, syncs and stops cleanly; a dirty one is recognised.
 func TestRestoredNode(t *testing.T) {
-	c := newSimChain(t, buildSim(t))
-	c.past(4)
-	snap := must[Snapshot](t)(c.client.CreateSnapshot(t.Context()))
-	if have := must[Contents](t)(Holds(c.dir + "/data")); len(have.Snapshots) != 1 || have.Snapshots[0].Path != snap.Path || have.Snapshots[0].Num != snap.HeadNum {
+	c := NewSimChain(t, buildSim(t))
+	c.Past(4)
+	snap := must[Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
+	if have := must[Contents](t)(Holds(c.Dir + "/data")); len(have.Snapshots) != 1 || have.Snapshots[0].Path != snap.Path || have.Snapshots[0].Num != snap.HeadNum {
 		t.Errorf("%+v %+v", snap, have)
 	}
-	c.past(snap.HeadNum + 1)
-	c.end(syscall.SIGTERM)
+	c.Past(snap.HeadNum + 1)
+	c.End(syscall.SIGTERM)
 	p2p := kit.LoopbackAddress(t)
 	stopped := t.TempDir()
-	c.copyTo(stopped, "blocks", "state")
+	c.CopyTo(stopped, "blocks", "state")
 	c.start("--p2p-listen-endpoint", p2p)
-	head := c.past(snap.HeadNum + 3)
+	head := c.Past(snap.HeadNum + 3)
 
 	synced := func(r *rig) {
 		t.Helper()
@@ -123,16 +123,16 @@ func TestRestoredNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	synced(r)
-	c.end(syscall.SIGTERM)
+	c.End(syscall.SIGTERM)
 }
 
 // TestKilledBeforeItWasUp: an interrupted start from a snapshot leaves a state that a plain start cannot load, and none is attempted.
 func TestKilledBeforeItWasUp(t *testing.T) {
-	c := newSimChain(t, buildSim(t))
-	c.past(4)
-	snap := must[Snapshot](t)(c.client.CreateSnapshot(t.Context()))
-	info := c.past(snap.HeadNum)
-	c.end(syscall.SIGTERM)
+	c := NewSimChain(t, buildSim(t))
+	c.Past(4)
+	snap := must[Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
+	info := c.Past(snap.HeadNum)
+	c.End(syscall.SIGTERM)
 
 	slow := true
 	r := simRig(t, c, "", func(cfg *Config) {
@@ -184,12 +184,12 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 
 // TestSnapshotOfAStandingChain: only ctx ends the request; nodeos completes the snapshot later, or leaves it unfinished until the next start.
 func TestSnapshotOfAStandingChain(t *testing.T) {
-	c := newSimChain(t, buildSim(t))
-	c.past(3)
-	if err := c.client.Pause(t.Context()); err != nil {
+	c := NewSimChain(t, buildSim(t))
+	c.Past(3)
+	if err := c.Client.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	data := DefaultLayout(c.dir + "/data")
+	data := DefaultLayout(c.Dir + "/data")
 	has := func(finished, leftovers int) func() bool {
 		return func() bool {
 			have := must[Contents](t)(data.Holds())
@@ -200,7 +200,7 @@ func TestSnapshotOfAStandingChain(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
-		if s, err := c.client.CreateSnapshot(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if s, err := c.Client.CreateSnapshot(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(s, err)
 		}
 	}
@@ -210,24 +210,24 @@ func TestSnapshotOfAStandingChain(t *testing.T) {
 	if !has(0, 1)() { // one head has one snapshot
 		t.Error(must[Contents](t)(data.Holds()))
 	}
-	if err := c.client.Resume(t.Context()); err != nil {
+	if err := c.Client.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	kit.AwaitTrue(t, 10*time.Second, "the snapshot is listed", has(1, 0))
 
-	if err := c.client.Pause(t.Context()); err != nil {
+	if err := c.Client.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.standsStill()
 	hangs()
-	c.end(syscall.SIGKILL)
+	c.End(syscall.SIGKILL)
 	if !has(1, 1)() {
 		t.Error(must[Contents](t)(data.Holds()))
 	}
 
 	// The supervisor removes it at the next start; and a node whose head already has a snapshot reports that.
 	r := simRig(t, c, "", nil)
-	c.copyTo(filepath.Dir(r.cfg.DataDir), "blocks", "state", "snapshots")
+	c.CopyTo(filepath.Dir(r.cfg.DataDir), "blocks", "state", "snapshots")
 	if err := r.Start(t.Context()); err != nil { // a replay
 		t.Fatal(err)
 	}

@@ -45,15 +45,15 @@ func (s *Supervisor) launch(ctx context.Context, o order, p plan) (runningNode, 
 
 // run supervises one nodeos process until it has exited, or is left to the keeper.
 func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
-	mark := s.cfg.Pipeline.mark()
-	httpUps := s.cfg.Pipeline.httpUps.Load()
+	mark := s.cfg.Pipeline.Mark()
+	httpUps := s.cfg.Pipeline.HTTPUps()
 	begun := time.Now()
 	s.publishStart(o, p)
 	c, err := s.launch(ctx, o, p)
 	if err != nil {
 		return s.publishExit(s.failedStart(ctx, err))
 	}
-	c.nodeProcess = &wrapperBypass{nodeProcess: c.nodeProcess}
+	c.nodeProcess = BypassWrapper(c.nodeProcess)
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
@@ -74,7 +74,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if err := s.lock.SetChild(0); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
-	lines := s.cfg.Pipeline.linesSince(mark) // read before Ended, so that late stdout lines cannot evict the error on stderr
+	lines := s.cfg.Pipeline.LinesSince(mark) // read before Ended, so that late stdout lines cannot evict the error on stderr
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}

@@ -225,42 +225,6 @@ func TestTuneTheBudget(t *testing.T) {
 	}
 }
 
-// TestSidecarFloodPushesNothingOut: excess lines of a sidecar are dropped, nodeos' own lines are not.
-func TestSidecarFloodPushesNothingOut(t *testing.T) {
-	c := &catcher{block: make(chan struct{})}
-	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
-	for range 10 * sidecarQueueSize {
-		p.SidecarLine("x", []byte("flood\n"))
-	}
-	before := p.Stats().Dropped
-	if before < 8*sidecarQueueSize {
-		t.Errorf("%d dropped", before)
-	}
-	for range recordQueueSize / 2 {
-		p.Line("stderr", []byte("info  2026-11-21T00:34:32.241 nodeos    main.cpp:158                  main                 ] nodeos started"))
-	}
-	p.SidecarLine("x", []byte("signature-provider = A=KEY:5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"))
-	if now := p.Stats().Dropped; now > before+1 {
-		t.Errorf("%d of nodeos' own lines were dropped", now-before)
-	}
-	close(c.block)
-	p.Close()
-	own := 0
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, line := range c.got {
-		if strings.Contains(line, "5KQ") {
-			t.Error("a private key in the log")
-		}
-		if strings.Contains(line, "nodeos started") {
-			own++
-		}
-	}
-	if own != recordQueueSize/2 {
-		t.Errorf("%d of %d lines of nodeos", own, recordQueueSize/2)
-	}
-}
-
 func TestASidecarsOutputIsPrivate(t *testing.T) {
 	var log logText
 	p := NewPipeline(PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"roundtable/chain/nodeargs"
 	"roundtable/chain/nodefiles"
@@ -133,7 +132,7 @@ func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess,
 	}
 	theirs = append(theirs, toStdout)
 
-	s.cfg.Pipeline.activity.Store(time.Now().UnixNano())
+	s.cfg.Pipeline.Touch()
 	c, err = s.startNode(cmd, setup, toStdout, toStderr)
 	if err != nil {
 		return nil, nil, err

@@ -205,7 +205,7 @@ func (v *supervision) terminate() {
 func (v *supervision) checkProgress() {
 	s := v.s
 	s.locate(v.node)
-	why := v.detector.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
+	why := v.detector.Check(s.cfg.Pipeline.LastActivity())
 	if why == "" {
 		return
 	}
@@ -263,7 +263,7 @@ func (s *Supervisor) pollUntilReady(ctx context.Context, ups uint64, ready chan 
 		case first.IsZero():
 			first = time.Now()
 		}
-		if err == nil && (s.cfg.Pipeline.httpUps.Load() != ups || time.Since(first) > 2*time.Second) {
+		if err == nil && (s.cfg.Pipeline.HTTPUps() != ups || time.Since(first) > 2*time.Second) {
 			close(ready)
 			return
 		}

@@ -13,6 +13,9 @@ type wrapperBypass struct {
 	bypass keeper.BypassWrapper
 }
 
+// BypassWrapper returns p with signals that go to nodeos itself, even if p is a wrapper script.
+func BypassWrapper(p nodeProcess) nodeProcess { return &wrapperBypass{nodeProcess: p} }
+
 func (u *wrapperBypass) Signal(sig syscall.Signal) error {
 	switch {
 	case !u.bypass.Signal(u.PID(), sig):

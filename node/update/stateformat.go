@@ -112,14 +112,14 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateCompati
 	defer u.dropTrial(dir)
 	ctx, cancel := context.WithTimeout(ctx, formatCheckTimeout)
 	defer cancel()
-	trial := node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
-	switch reads, err := node.ReadsState(ctx, trial, after); {
+	cfg := node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
+	switch reads, err := node.ReadsState(ctx, cfg, after); {
 	case err != nil:
 		return compatibilityUnknown, err
 	case !reads:
 		return incompatible, nil
 	}
-	if _, err := node.Trial(ctx, trial); err != nil {
+	if _, err := node.Trial(ctx, cfg); err != nil {
 		u.Log.Info("the current version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
 		return compatibleOneWay, nil
 	}
