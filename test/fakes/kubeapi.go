@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/kube"
 )
 
-// KubeAPI stands in for the part of Kubernetes' API that reads ConfigMaps. Tests in test/kubernetes hold the same
+// KubeAPI stands in for the part of Kubernetes' API that reads ConfigMaps. test/deploy/kubernetes holds the same
 // client to a real API server.
 
 // KubeAPI has one ConfigMap, prod/nodeos.

@@ -129,7 +129,8 @@ func documented(f *ast.File) bool {
 		return false
 	}
 	text := f.Doc.Text()
-	return strings.HasPrefix(text, "Package "+f.Name.Name+" ") || f.Name.Name == "main" && strings.HasPrefix(text, "Command ")
+	name := strings.TrimSuffix(f.Name.Name, "_test")
+	return strings.HasPrefix(text, "Package "+name+" ") || name == "main" && strings.HasPrefix(text, "Command ")
 }
 
 // within reports whether p is the folder or below it.

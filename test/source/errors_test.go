@@ -129,7 +129,7 @@ func TestListenersOutlastAFailedAccept(t *testing.T) {
 			}
 			callee := types.ExprString(call.Fun)
 			switch {
-			case callee == "accept.Retrying":
+			case callee == "netutil.RetryingListener":
 				retries = true
 			case len(call.Args) == 0 && strings.Contains(callee, ".Accept"):
 				accepts = true
@@ -138,7 +138,7 @@ func TestListenersOutlastAFailedAccept(t *testing.T) {
 			}
 		}
 		if accepts && !retries && !within(name, "internal/netutil") && !slices.Contains(wrappedByCaller, name) {
-			t.Errorf("%s accepts connections without accept.Retrying", name)
+			t.Errorf("%s accepts connections without netutil.RetryingListener", name)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestDocumentedLogMessagesExist(t *testing.T) {
 // documentedLogMessages returns the first column of the reference's table of messages.
 func documentedLogMessages(t *testing.T) (messages []string) {
 	t.Helper()
-	_, table, _ := strings.Cut(kit.ReadFile(t, "../../../docs/reference/log.md"), "| `msg` | level | meaning |\n")
+	_, table, _ := strings.Cut(kit.ReadFile(t, "../../docs/reference/log.md"), "| `msg` | level | meaning |\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	code := regexp.MustCompile("`([^`]+)`")
 	for row := range strings.Lines(table) {

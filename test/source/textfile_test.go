@@ -12,7 +12,10 @@ import (
 
 // strictParser matches the calls that fail on a byte order mark or a trailing space.
 var strictParser = regexp.MustCompile(`pem\.Decode\(|AppendCertsFromPEM\(|X509KeyPair\(|age\.ParseIdentities\(|` +
-	`toml\.NewDecoder\(|textlimit\.Read(File|All)\(`)
+	`toml\.NewDecoder\(|textfile\.Read(All)?Bytes\(`)
+
+// decoder matches the calls of package textfile that decode. Its other functions only limit a size.
+var decoder = regexp.MustCompile(`textfile\.(Decode|DecodeTidy|NewReader|Read|ReadAll|ReadTidy|Tidy)\b`)
 
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
@@ -44,9 +47,9 @@ func TestFilesOfUsersAreDecoded(t *testing.T) {
 		if strings.Contains(text, "tls.LoadX509KeyPair(") {
 			t.Errorf("%s: got tls.LoadX509KeyPair, want textfile.ReadTidy and tls.X509KeyPair", s.file)
 		}
-		decodes := slices.Contains(s.imports, module+"/textfile")
+		decodes := decoder.MatchString(text)
 		if call := strictParser.FindString(text); call != "" && !decodes {
-			t.Errorf("%s: got %s...) on raw bytes, want package textfile, or a reason in readsRaw", s.file, call)
+			t.Errorf("%s: got %s...) on raw bytes, want textfile.Read, or a reason in readsRaw", s.file, call)
 		}
 	}
 }
