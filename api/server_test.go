@@ -171,6 +171,7 @@ func TestBadInput(t *testing.T) {
 }
 
 func TestChangeFailsQuicklyWithoutALeader(t *testing.T) {
+	t.Attr("ci", "timed")
 	w := newWorld(t)
 	w.leader, w.leading = "", false
 	w.handoff = func(context.Context, string, string, string) (uint64, error) {

@@ -50,6 +50,7 @@ func sweep(t *testing.T, r *backup.Repository, k backup.Keep) backup.Swept {
 // TestBackupKilled kills the store after each operation, with and without losing the last response, and resumes with
 // and without the journal.
 func TestBackupKilled(t *testing.T) {
+	t.Attr("ci", "crash-points")
 	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		o.PackBytes, o.Parallel = 40000, 1
 		dir := tiny(t)

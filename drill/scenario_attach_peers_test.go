@@ -21,6 +21,7 @@ func TestDetachWithStalePeers(t *testing.T) {
 }
 
 func TestOnARealNodeosDetachWithStalePeers(t *testing.T) {
+	t.Attr("ci", "real")
 	nodeos := os.Getenv("ROUNDTABLE_TEST_NODEOS")
 	if nodeos == "" || testing.Short() {
 		t.Skip("ROUNDTABLE_TEST_NODEOS is not set")

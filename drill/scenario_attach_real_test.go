@@ -28,6 +28,7 @@ type movingVoter struct {
 
 // The plain node is the control: it has its vote, its lines about blocks and its CPU before, and must keep them.
 func TestOnARealNodeosAVoterMovesInAndOut(t *testing.T) {
+	t.Attr("ci", "real")
 	v := newMovingVoter(t)
 	o, ctx := v.outside, t.Context()
 	allCPUs := running.Proc(proc.Default).Tuning(o.pid("nodeos")).CPUs

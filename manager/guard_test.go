@@ -97,6 +97,7 @@ func producerRig(t *testing.T) *noderig.Rig {
 }
 
 func TestAPanickingFeatureCostsNoSlot(t *testing.T) {
+	t.Attr("ci", "safety")
 	rig := producerRig(t)
 	c := rig.Cfg
 	probes := noderig.Must[*stall.Monitor](t)(stall.Watch(c.Manager.Home))

@@ -59,6 +59,7 @@ func TestCheckGateLeavesNothingOfAProgramThatHangs(t *testing.T) {
 }
 
 func TestCheckProgramPassesASoundNodeos(t *testing.T) {
+	t.Attr("ci", "real")
 	program := wrapperScript(t, "exec "+nodeosUnderTest(t)+` "$@"`)
 	if warnings, err := CheckProgram(t.Context(), Program{Path: program}); len(warnings) > 0 || err != nil {
 		t.Errorf("got the warnings %q and the error %v, want neither", warnings, err)

@@ -198,6 +198,7 @@ func TestMonitorView(t *testing.T) {
 
 // TestMonitorLooksAtOnceAfterABlock: the pipeline's events trigger the next poll.
 func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would delay the poll")
 	}

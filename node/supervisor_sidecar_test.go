@@ -173,6 +173,7 @@ func TestSidecarThatEndsByItself(t *testing.T) {
 
 // TestStubbornSidecar does not keep the node from stopping.
 func TestStubbornSidecar(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would kill the sidecar before it has noted the SIGTERM")
 	}

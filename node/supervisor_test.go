@@ -298,6 +298,7 @@ func TestSupervisorStartTimeout(t *testing.T) {
 
 // TestSupervisorWaitsForWork: a nodeos that works silently is not killed while it starts or stops; one that never finishes is.
 func TestSupervisorWaitsForWork(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would make the node look idle")
 	}

@@ -120,6 +120,7 @@ func TestTrial(t *testing.T) {
 
 // TestTrialOfAHangingNode (fact 21): it is killed after the silence, or at once when ctx ends, even if it ignores signals.
 func TestTrialOfAHangingNode(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine starves the trial, which runs at the lowest priority")
 	}

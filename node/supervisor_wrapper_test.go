@@ -20,6 +20,7 @@ func wrappedRig(t *testing.T, script string) *rig {
 }
 
 func TestAWrappedNodeStopsCleanly(t *testing.T) {
+	t.Attr("ci", "real")
 	for name, script := range map[string]string{
 		"with exec":         "exec nice NODEOS",
 		"without exec":      "nice NODEOS; exit $?",

@@ -265,6 +265,7 @@ func (r *rig) whole(at string) string {
 // TestAManagerKilledInAnOperation kills the manager after every second disk change of an operation (after each one with ROUNDTABLE_FULL=1): the node
 // of the next manager comes up automatically, and the repeated operation completes.
 func TestAManagerKilledInAnOperation(t *testing.T) {
+	t.Attr("ci", "crash-points")
 	if testing.Short() {
 		t.Skip("runs a node")
 	}

@@ -399,6 +399,7 @@ func contents(t *testing.T, dir string) map[string]string {
 // TestAnyRepository corrupts repositories in ways that depend on a seed. A worker that verifies and restores them must
 // report the damage, stay within its memory, and write only what the manifest lists, inside the target folder.
 func TestAnyRepository(t *testing.T) {
+	t.Attr("ci", "seeds")
 	random := rand.New(rand.NewPCG(kit.Seed(t), 0))
 	key, err := age.GenerateX25519Identity()
 	if err != nil {

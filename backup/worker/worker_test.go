@@ -52,6 +52,7 @@ func lastLine(lines []Line) Line {
 
 // TestJobs runs one job of each kind on an encrypted repository.
 func TestJobs(t *testing.T) {
+	t.Attr("ci", "also-race")
 	source, target := t.TempDir(), filepath.Join(t.TempDir(), "target")
 	if err := os.WriteFile(filepath.Join(source, "blocks.log"), bytes.Repeat([]byte("block"), 1<<18), 0o600); err != nil {
 		t.Fatal(err)
@@ -120,6 +121,7 @@ func TestJobs(t *testing.T) {
 // TestFailures: each failure has a code and a hint, contains no secret, and can be matched on the other side of the
 // pipe.
 func TestFailures(t *testing.T) {
+	t.Attr("ci", "also-race")
 	key, _, err := NewKey(time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +172,7 @@ func TestFailures(t *testing.T) {
 
 // TestFailuresGoThroughAPipe covers the failures that are hard to provoke.
 func TestFailuresGoThroughAPipe(t *testing.T) {
+	t.Attr("ci", "also-race")
 	for _, c := range []struct {
 		err  error
 		code string
@@ -199,6 +202,7 @@ func TestFailuresGoThroughAPipe(t *testing.T) {
 
 // TestAWorkerThatIsEnded: an interrupted worker reports the interruption.
 func TestAWorkerThatIsEnded(t *testing.T) {
+	t.Attr("ci", "also-race")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	lines, err := runJob(t, ctx, Job{Do: DoList, Repository: Repository{URL: "file://" + t.TempDir()}, Create: true})
@@ -209,6 +213,7 @@ func TestAWorkerThatIsEnded(t *testing.T) {
 
 // FuzzRun: any input gets exactly one result.
 func FuzzRun(f *testing.F) {
+	f.Attr("ci", "also-race")
 	f.Add(`{"do":"list","repository":{"url":"file:///nowhere"}}`)
 	f.Add(`{"do":"backup","source":{"Dir":""}}`)
 	f.Add(`[`)

@@ -89,6 +89,7 @@ func TestCompletion(t *testing.T) {
 
 // TestCompletionIsQuick: completion does not hang on an unresponsive cluster.
 func TestCompletionIsQuick(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would exceed the time limit")
 	}

@@ -46,6 +46,7 @@ func TestNextServer(t *testing.T) {
 // TestFrozenServers: an unresponsive server delays a command briefly if another responds, and for a bounded time if
 // none does.
 func TestFrozenServers(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would make a healthy server look frozen")
 	}

@@ -119,6 +119,7 @@ func (l leftovers) try(t *testing.T, node newNode, from []string) (outcomes []st
 
 // TestStarts holds each program to a table of which combinations of files start. A real nodeos wrote the table.
 func TestStarts(t *testing.T) {
+	t.Attr("ci", "real")
 	onEachProgram(t, func(t *testing.T, node newNode) {
 		l, path := makeLeftovers(t, node), "testdata/starts-spring.txt"
 		if node(t).leap {
@@ -146,6 +147,7 @@ func TestStarts(t *testing.T) {
 
 // TestStartsAfterFaults covers damaged files and wrong options. Each text is one by which the product knows the cause.
 func TestStartsAfterFaults(t *testing.T) {
+	t.Attr("ci", "real")
 	edit := func(path string, change func([]byte) []byte) func(*rig) {
 		return func(r *rig) { r.write("data/"+path, string(change(r.read(path)))) }
 	}

@@ -254,6 +254,7 @@ func TestFlushWaitsForTheLastLines(t *testing.T) {
 
 // TestAFloodIsReadWithoutPauses: a node that writes more than the pipe holds waits for one poll at most, and not again.
 func TestAFloodIsReadWithoutPauses(t *testing.T) {
+	t.Attr("ci", "timed")
 	if testing.Short() {
 		t.Skip("a busy machine would delay the reader")
 	}

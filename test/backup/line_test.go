@@ -25,6 +25,7 @@ import (
 // backup then fills the line that every lease extension must cross: one way with the upload, and the other with the
 // readback and a restore. The line's buffer is bloated, as on many uplinks.
 func TestBackupOnASharedLine(t *testing.T) {
+	t.Attr("clusters", "all") // the simulated line keeps a core busy
 	if os.Geteuid() != 0 {
 		t.Skip("only root can create networks")
 	}

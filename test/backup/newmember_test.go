@@ -17,6 +17,7 @@ import (
 
 // TestANewMemberIsFilledFromADataBackup: the member has never had a config.ini, so only its template names its folders.
 func TestANewMemberIsFilledFromADataBackup(t *testing.T) {
+	t.Attr("ci", "real")
 	t.Parallel()
 	b, fresh := withoutTheLastMember(t)
 	made := b.backup(fsm.CopiesData)
@@ -40,6 +41,7 @@ func TestANewMemberIsFilledFromADataBackup(t *testing.T) {
 
 // TestANewMemberBeginsFromASnapshotFile: the file is applied once, and the manager keeps nothing under its name.
 func TestANewMemberBeginsFromASnapshotFile(t *testing.T) {
+	t.Attr("ci", "real")
 	t.Parallel()
 	b, fresh := withoutTheLastMember(t)
 	snapshot, _ := b.chainSnapshot(b.Members[0])

@@ -14,6 +14,7 @@ import (
 // TestPowerLoss: the nodes of all members started from a chain snapshot, so that none can replay its blocks, and all lose power at once.
 // Production resumes automatically and without a backup.
 func TestPowerLoss(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := layOut(t, drill.Options{Env: []string{"ROUNDTABLE_BACKUP_AUTO_RESTORE=off"}}, inFolder(t))
 	b.Configure(nil, func(*drill.Member) string { return "[bootstrap]\nlatest = true\n" })

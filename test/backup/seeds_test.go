@@ -29,6 +29,7 @@ import (
 //
 // A run depends only on (seed, number). ROUNDTABLE_FULL=1 does 50 runs, ROUNDTABLE_RUNS sets the number, ROUNDTABLE_RUN selects a single one.
 func TestSeededKills(t *testing.T) {
+	t.Attr("clusters", "2")
 	fakes.InstallS3()
 	t.Parallel()
 	base := 6 + kit.Seed(t) - kit.DefaultSeed

@@ -82,6 +82,8 @@ func matrix(full bool) (cells []cell) {
 // the restart the operation ends, with a reason if it failed; everything the catalogue lists as done is readable; all nodes run and are in
 // sync; the next backup succeeds; and nothing was signed twice.
 func TestKillAtEveryStep(t *testing.T) {
+	t.Attr("ci", "kill-points")
+	t.Attr("clusters", "2")
 	fakes.InstallS3()
 	t.Parallel()
 	box.RunKillMatrix(t, 2, matrix, func(t *testing.T, i int) *sandbox {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"go/build"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,8 +13,8 @@ import (
 
 func TestEveryTestHasOnePlace(t *testing.T) {
 	tests, err := findTests("../..")
-	if err != nil || len(tests) < 1000 {
-		t.Fatalf("found %d tests: %v", len(tests), err)
+	if err != nil || len(tests.tests) < 1000 {
+		t.Fatalf("found %d tests: %v", len(tests.tests), err)
 	}
 	places := map[test]int{}
 	for _, p := range plan(slices.Concat(fastTier, fullTier), tests) {
@@ -26,11 +25,6 @@ func TestEveryTestHasOnePlace(t *testing.T) {
 			if len(p.selected[i]) == 0 {
 				t.Errorf("suite %s: %+v selects nothing", p.suite, sel)
 			}
-			for name := range strings.FieldsSeq(sel.names) {
-				if (selection{packages: sel.packages, names: name}).among(p.selected[i]) == nil {
-					t.Errorf("suite %s: %s has no test %s, or an earlier suite has taken it", p.suite, sel.packages, name)
-				}
-			}
 		}
 		for _, test := range p.all() {
 			if !p.extra {
@@ -38,7 +32,7 @@ func TestEveryTestHasOnePlace(t *testing.T) {
 			}
 		}
 	}
-	for _, test := range tests {
+	for _, test := range tests.tests {
 		if places[test] != 1 {
 			t.Errorf("%s belongs to %d suites: see suites.go", test, places[test])
 		}
@@ -61,20 +55,29 @@ func TestEveryResultHasItsOwnKey(t *testing.T) {
 	}
 }
 
-func TestEveryPackageThatTakesASeedGetsFreshOnes(t *testing.T) {
+// A misspelled mark, or one in a folder where no suite looks for it, would leave its test in another suite.
+func TestEveryMarkHasAnEffect(t *testing.T) {
 	tests, err := findTests("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pkg := range packagesOf(selection{packages: unitPackages + " -test/episodes"}.among(tests)) {
-		found, err := build.ImportDir("../../"+pkg, 0)
-		if err != nil {
-			t.Fatal(err)
+	used, queued := map[test][]string{}, map[test]bool{}
+	for _, p := range plan(slices.Concat(fastTier, fullTier), tests) {
+		for i, sel := range p.tests {
+			for _, test := range p.selected[i] {
+				used[test] = append(used[test], sel.mark)
+				queued[test] = queued[test] || p.clusters > 0
+			}
 		}
-		imports := slices.Concat(found.TestImports, found.XTestImports)
-		want := slices.Contains(imports, "pgregory.net/rapid") || slices.Contains(imports, "roundtable/test/kit")
-		if got := (selection{packages: seededPackages}).hasPackage(pkg); got != want {
-			t.Errorf("seededPackages has %s: got %v, want %v", pkg, got, want)
+	}
+	for _, test := range tests.tests {
+		for _, mark := range tests.marks[test] {
+			if mark != longMark && !slices.Contains(used[test], mark) {
+				t.Errorf("no suite picks %s by its mark %q, or an earlier one has taken it: see suites.go", test, mark)
+			}
+		}
+		if tests.clusters[test] > 0 && !queued[test] {
+			t.Errorf("%s counts its clusters, but runs in no step with clusters", test)
 		}
 	}
 }

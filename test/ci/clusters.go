@@ -37,8 +37,8 @@ func (r *runner) clusterJobs(ctx context.Context, p plannedStep) (jobs []job) {
 		env = append(env, "TMPDIR="+r.sandboxFolder())
 	}
 	for i, tests := range p.selected {
-		places := min(cmp.Or(p.tests[i].clusters, 1), p.clusters)
 		for _, t := range tests {
+			places := p.places(i, t)
 			cmd := command(ctx, env, string(bytes.TrimSpace(test2json)), "-t", "-p", modulePrefix+t.pkg,
 				testBinary(root, t.pkg), "-test.v=test2json", "-test.timeout="+timeout,
 				runFlag("-test.run", []test{t}), fmt.Sprint("-test.parallel=", places))

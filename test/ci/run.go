@@ -83,7 +83,7 @@ func (r *runner) runPackages(ctx context.Context, p plannedStep) {
 		switch tests := inPackage(p.all(), pkg); {
 		case slices.Contains(modules, pkg):
 			goTest(pkg, tests, "-mod=mod", runFlag("-run", tests), ".")
-		case len(tests) < len(inPackage(p.inTree, pkg)):
+		case len(tests) < len(inPackage(p.inTree.tests, pkg)):
 			goTest(".", tests, runFlag("-run", tests), "./"+pkg)
 		default:
 			whole, folders = append(whole, tests...), append(folders, "./"+pkg)

@@ -43,6 +43,7 @@ type onCall struct {
 // TestTheLastMessageIsTrue plays some histories of the model in manager/announce on real processes. Each must end with
 // no open incident, and with a last message that says that we produce. With -v, it prints the messages.
 func TestTheLastMessageIsTrue(t *testing.T) {
+	t.Attr("clusters", "4")
 	t.Parallel()
 	for _, history := range []struct {
 		name         string

@@ -46,6 +46,7 @@ type bad struct {
 // TestBadRequests sends 1,000 bad requests to real managers with TLS and tokens: each is refused with a 4xx, nothing changes, no secret is
 // revealed, and production is not affected.
 func TestBadRequests(t *testing.T) {
+	t.Attr("clusters", "all") // the flood of requests keeps a core busy
 	t.Parallel()
 	s := layOutSecured(t, drill.Options{})
 	s.start()

@@ -16,6 +16,7 @@ import (
 // TestColdStartKeepsTheNewestBlocks stops the members of a single producer one after the other, and starts them all again.
 // The node that stopped first is ready first, and lacks final blocks. It must not continue the chain without them.
 func TestColdStartKeepsTheNewestBlocks(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	for name, foundAgain := range map[string]bool{"with the log": false, "founded again": true} {
 		t.Run(name, func(t *testing.T) {

@@ -98,6 +98,7 @@ func (u user) witness(before string) (manager *exec.Cmd, out *bytes.Buffer, toke
 // TestNoCoreDump: a manager killed by a signal that causes a core dump leaves none, and meanwhile other processes of its user cannot read its
 // memory or environment. For each check there is a control program for which it succeeds, so that the test can fail.
 func TestNoCoreDump(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	u := newUser(t)
 	manager, out, tokens := u.witness("")

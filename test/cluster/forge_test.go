@@ -33,6 +33,7 @@ func forgery(num uint32, slot chain.Slot, id string) string {
 // every text of a handshake, which nodeos prints unescaped. The gates must not be affected: no slot missed or signed out of turn, no lease
 // extended to the forged slots, no gate sealed.
 func TestForgedLine(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{LogLevel: "debug"})
 	began, o := time.Now(), b.View()

@@ -17,6 +17,7 @@ import (
 // log. It must not found a second cluster next to the others, which continue: it exits with a hint. If its permission is back, as on a newly
 // initialised volume, it joins the others. No slot is signed twice.
 func TestFounderThatLostItsDisk(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	for name, lost := range map[string][]string{
 		"volume": {"raft", "configured.json"},

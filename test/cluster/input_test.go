@@ -227,6 +227,7 @@ func TestRefusedRequests(t *testing.T) {
 // TestWrongKey configures a manager with a valid key that is not the producer's: its node cannot sign, production never moves to it, and the
 // reason is visible.
 func TestWrongKey(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := layOut(t, drill.Options{})
 	wrong := b.Members[0]

@@ -19,6 +19,7 @@ import (
 
 // TestTheKeeper ends one manager in several ways. Only a rollout may cost the node its process, and nothing its state.
 func TestTheKeeper(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_UPGRADE_ROLLOUT=manual"}})
 	m := b.Get(b.View().Holder())

@@ -82,6 +82,8 @@ func matrix(full bool) []cell {
 // ROUNDTABLE_FULL=1 runs every combination with the leader and the time of the return (150 kills instead of 30) and more random moments,
 // which takes some five minutes.
 func TestKillAtEveryStep(t *testing.T) {
+	t.Attr("ci", "safety crash-points seeds")
+	t.Attr("clusters", "2")
 	t.Parallel()
 	full := os.Getenv("ROUNDTABLE_FULL") != ""
 	cells := matrix(full)

@@ -45,6 +45,7 @@ func (b *sandbox) joinsAt(m *drill.Member, others ...*drill.Member) {
 // TestRecover permanently loses the lease holder and another one of three members, continues with the third, brings the lost ones back
 // unchanged, both at once, and lets them join again once they are emptied. The nodes' ledgers contain no slot twice.
 func TestRecover(t *testing.T) {
+	t.Attr("ci", "safety long")
 	t.Parallel()
 	b := start(t, drill.Options{})
 	m1, m2, m3 := b.Get("m1"), b.Get("m2"), b.Get("m3")

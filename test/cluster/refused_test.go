@@ -44,6 +44,7 @@ func (b *sandbox) made(at time.Time, ca *security.CA, member string, life time.D
 // TestWhoIsRefused: certificates that have expired, come from another CA or are missing; a missing or invalid token, one of a lesser role; a
 // used invite. Each is refused, counted, and changes nothing.
 func TestWhoIsRefused(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{Secure: true})
 	m := b.Members[1]

@@ -18,6 +18,7 @@ import (
 // members detect blocks of their producer that they did not sign: an alarm in the history, a counter, and a sealed gate on the member that
 // detected it.
 func TestRogueSigner(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{})
 	box.StartRogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))

@@ -23,6 +23,7 @@ import (
 // That may cost no slot and cause no message, while jobs and a reader work. Going back fails if this build has written
 // anything that the release cannot read. An outage must be reported whichever of the two programs sends first.
 func TestRollsFromTheNewestRelease(t *testing.T) {
+	t.Attr("ci", "releases")
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}

@@ -153,6 +153,7 @@ func TestAKeyThatIsAddedTooLate(t *testing.T) {
 
 // TestANodeWhoseLogTheGateCannotRead is unfit before it is ever asked to produce, and no slot is lost.
 func TestANodeWhoseLogTheGateCannotRead(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{})
 	holder := b.View().Holder()

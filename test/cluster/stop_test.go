@@ -20,6 +20,7 @@ import (
 
 // TestNodeStopsCleanlyWithItsKeeper kills both of the holder's Roundtable processes. The kernel tells its node to stop.
 func TestNodeStopsCleanlyWithItsKeeper(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{})
 	holder := b.Get(b.View().Holder())
@@ -47,6 +48,7 @@ func TestNodeStopsCleanlyWithItsKeeper(t *testing.T) {
 
 // TestSIGTERMIsAHandoff stops each lease holder in turn: no slot is missed, the process exits with 0, and its node stops in order.
 func TestSIGTERMIsAHandoff(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := start(t, drill.Options{})
 	for range b.Members {

@@ -19,6 +19,7 @@ import (
 // TestTakeOverFromTheOldNode starts a cluster next to the node that produces for the account, and follows the manual: that node stops in
 // the gap after its window, and the cluster takes over. Then it gets production back for a window (yield). No slot is signed twice or lost.
 func TestTakeOverFromTheOldNode(t *testing.T) {
+	t.Attr("ci", "safety long")
 	t.Parallel()
 	takeOver(t, filepath.Join(built, "simnodeos"))
 }

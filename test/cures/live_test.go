@@ -100,6 +100,7 @@ func TestEveryLiveKeyHasARow(t *testing.T) {
 }
 
 func TestLiveKeys(t *testing.T) {
+	t.Attr("ci", "cures")
 	t.Parallel()
 	for _, name := range kit.Sample(t, "rows", slices.Sorted(maps.Keys(liveTable))) {
 		t.Run(name, func(t *testing.T) {

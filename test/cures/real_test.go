@@ -14,6 +14,7 @@ import (
 
 // TestARealStateFills fills the state databases of all members with accounts. The other producers have more room.
 func TestARealStateFills(t *testing.T) {
+	t.Attr("ci", "real")
 	nodeos := os.Getenv("ROUNDTABLE_TEST_NODEOS")
 	if nodeos == "" {
 		t.Skip("needs ROUNDTABLE_TEST_NODEOS")

@@ -164,6 +164,7 @@ func requireEachOnce(t *testing.T, listed, declared []string) {
 }
 
 func TestCures(t *testing.T) {
+	t.Attr("ci", "cures")
 	t.Parallel()
 	for _, name := range kit.Sample(t, "rows", slices.Sorted(maps.Keys(table))) {
 		t.Run(name, func(t *testing.T) {

@@ -60,6 +60,8 @@ var ownTest = []string{"load", "disk-stall-leader", "freeze-manager"}
 
 // TestShort runs the other scenarios.
 func TestShort(t *testing.T) {
+	t.Attr("ci", "safety long")
+	t.Attr("clusters", "4")
 	t.Parallel()
 	for _, name := range slices.Backward(drill.Scenarios()) { // the longest are last in the list
 		if slices.Contains(ownTest, name) {
@@ -81,12 +83,14 @@ func TestShort(t *testing.T) {
 
 // TestLoad keeps every core busy, so it must run alone.
 func TestLoad(t *testing.T) {
+	t.Attr("ci", "load")
 	run(t, drill.Plan{Scenario: "load", Runs: 1, Seed: 1, Length: 5 * time.Second})
 }
 
 // TestLeaderDiskHangs misses no slot only if the holder has the leader replaced [L15] while its gate waits [L4]. So it
 // checks that the manager connects both rules.
 func TestLeaderDiskHangs(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	run(t, drill.Plan{Scenario: "disk-stall-leader", Runs: 1, Seed: 1, Length: faultLength})
 }
@@ -94,6 +98,7 @@ func TestLeaderDiskHangs(t *testing.T) {
 // TestTheUsualWayDoubleSigns shows that the drill can detect double signing: a frozen manager whose node keeps running
 // is replaced, and two nodes sign if `if raft.State() == Leader` is the only protection.
 func TestTheUsualWayDoubleSigns(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	r := run(t, drill.Plan{Scenario: "freeze-manager", Runs: 1, Seed: 1, Length: 5 * time.Second, Baselines: true})
 	doubleSigned := func(b drill.Baseline) bool { return b.Name == drill.LeaderSigns && b.Doubled > 0 }

@@ -19,21 +19,31 @@ func onARealNodeos(t *testing.T, p drill.Plan) {
 }
 
 func TestOnARealNodeosHandoffs(t *testing.T) {
+	t.Attr("ci", "real")
 	onARealNodeos(t, drill.Plan{Scenario: "handoff", Runs: 3, InWindow: true})
 }
 
 func TestOnARealNodeosKilledHolders(t *testing.T) {
+	t.Attr("ci", "real")
 	onARealNodeos(t, drill.Plan{Scenario: "kill-holder", Runs: 2, InWindow: true})
 }
 
 func TestOnARealNodeosKilledNodes(t *testing.T) {
+	t.Attr("ci", "real")
 	onARealNodeos(t, drill.Plan{Scenario: "kill-node", Runs: 2, InWindow: true})
 }
 
-func TestOnARealNodeosReload(t *testing.T) { onARealNodeos(t, drill.Plan{Scenario: "reload", Runs: 1}) }
+func TestOnARealNodeosReload(t *testing.T) {
+	t.Attr("ci", "real")
+	onARealNodeos(t, drill.Plan{Scenario: "reload", Runs: 1})
+}
 
 func TestOnARealNodeosRestore(t *testing.T) {
+	t.Attr("ci", "real")
 	onARealNodeos(t, drill.Plan{Scenario: "restore", Runs: 1})
 }
 
-func TestOnARealNodeosAttach(t *testing.T) { onARealNodeos(t, drill.Plan{Scenario: "attach", Runs: 1}) }
+func TestOnARealNodeosAttach(t *testing.T) {
+	t.Attr("ci", "real")
+	onARealNodeos(t, drill.Plan{Scenario: "attach", Runs: 1})
+}

@@ -16,10 +16,16 @@ import (
 )
 
 // TestKillsAfterStalls kills holders whose hosts have just paused twice.
-func TestKillsAfterStalls(t *testing.T) { measureKills(t, pauseNextHolder) }
+func TestKillsAfterStalls(t *testing.T) {
+	t.Attr("clusters", "4")
+	measureKills(t, pauseNextHolder)
+}
 
 // TestKillsAfterAStandbysPause kills holders within 3 s after a standby has paused.
-func TestKillsAfterAStandbysPause(t *testing.T) { measureKills(t, pauseStandby) }
+func TestKillsAfterAStandbysPause(t *testing.T) {
+	t.Attr("clusters", "4")
+	measureKills(t, pauseStandby)
+}
 
 // A prelude prepares a kill, and returns the holder. share runs from 0 to 1 over the kills of a test.
 type prelude func(b *box.Box, share float64) *drill.Member

@@ -113,6 +113,7 @@ func check(t *testing.T, s script) []outcome {
 
 // TestRandomEpisodes plays the episodes of consecutive seeds. A seed fixes the steps, but not how they interleave.
 func TestRandomEpisodes(t *testing.T) {
+	t.Attr("ci", "no-producer")
 	requireHosts(t)
 	var mu sync.Mutex
 	tally := map[string]map[outcome]int{"stand-in": {}, "main-net profile": {}, "real nodeos": {}}
@@ -171,6 +172,8 @@ func TestPlay(t *testing.T) {
 
 // TestKnownEpisodes replays faults that show only with whole managers and their nodes.
 func TestKnownEpisodes(t *testing.T) {
+	t.Attr("ci", "known")
+	t.Attr("clusters", "4")
 	requireHosts(t)
 	for name, line := range map[string]string{
 		"new managers meet a bad file":    "edit all bad; @roll-back kill manager holder; 0.5 reload other",
@@ -215,6 +218,7 @@ func TestKnownEpisodes(t *testing.T) {
 
 // TestTheDefaultWaitOutlastsALateCrash takes minutes, because its nodes crash only after three.
 func TestTheDefaultWaitOutlastsALateCrash(t *testing.T) {
+	t.Attr("ci", "known")
 	requireHosts(t)
 	if realNodeos != "" {
 		t.Skip("only the stand-in has the main-net profile: unset ROUNDTABLE_TEST_NODEOS")

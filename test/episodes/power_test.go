@@ -17,6 +17,7 @@ var (
 // TestRandomPowerCuts builds a cluster for each seed, and cuts the power during every step of that and of its later
 // work. A seed fixes the shape, the order and the delays, but not how the processes interleave.
 func TestRandomPowerCuts(t *testing.T) {
+	t.Attr("ci", "power-cuts")
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}

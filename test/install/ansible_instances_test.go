@@ -10,6 +10,8 @@ import (
 
 // TestAnsibleInstances runs a testnet with a witness and a main net with a reader on the same three hosts.
 func TestAnsibleInstances(t *testing.T) {
+	t.Attr("ci", "ansible")
+	t.Attr("clusters", "all") // two clusters, two chains and Ansible take about one and a half CPUs
 	programs := needAnsible(t, newestAnsible)
 	needDebian(t, "v0.0.1", "v0.0.2")
 	s := newSharedHosts(t, programs, build(t, "v0.0.1"))

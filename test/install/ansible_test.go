@@ -23,6 +23,7 @@ roundtable_files: {pager: "#!/bin/sh\ncat > /dev/null\n", s3.env: ` + plantedSec
 
 // TestAnsible follows docs/ansible.md with the example inventory, on hosts without nodeos.
 func TestAnsible(t *testing.T) {
+	t.Attr("ci", "ansible")
 	programs := needAnsible(t, oldestAnsible)
 	needDebian(t, "v0.0.1", "v0.0.2")
 	first, second := build(t, "v0.0.1"), build(t, "v0.0.2")
@@ -183,6 +184,7 @@ func (d *deployment) wipe() {
 
 // TestAnsibleVariables needs no host: wrong variables stop the role before it connects.
 func TestAnsibleVariables(t *testing.T) {
+	t.Attr("ci", "ansible")
 	for version := range ansibleReleases {
 		t.Run(version, func(t *testing.T) { wrongVariables(t, needAnsible(t, version)) })
 	}

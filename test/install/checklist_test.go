@@ -21,6 +21,7 @@ const (
 // TestChecklist moves a running producer into a cluster by docs/install.md, follows the production checklist, and then
 // lives through a first month. With -v, it prints each screen.
 func TestChecklist(t *testing.T) {
+	t.Attr("ci", "both-setups")
 	nodeos := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	needLinkFaults(t)
 	fakes.InstallS3()

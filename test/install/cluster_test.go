@@ -19,6 +19,7 @@ import (
 // TestThreeHosts sets up a cluster of three machines by the commands of docs/install.md, on a chain whose nodes exist already, and takes
 // production over from the old one. Then it upgrades, removes and installs the package.
 func TestThreeHosts(t *testing.T) {
+	t.Attr("ci", "long")
 	needDebian(t, "v0.0.1", "v0.0.2")
 	first, second := build(t, "v0.0.1"), build(t, "v0.0.2")
 	docker := fmt.Sprintf("rt-install-%d", time.Now().UnixNano())

@@ -43,6 +43,7 @@ func TestRelays(t *testing.T) {
 
 // TestAnsibleRelays installs and changes two relays, whose inventory also has the producer's key.
 func TestAnsibleRelays(t *testing.T) {
+	t.Attr("ci", "ansible")
 	programs := needAnsible(t, oldestAnsible)
 	needDebian(t, "v0.0.1")
 	d := newDeployment(t, programs, build(t, "v0.0.1"))

@@ -51,6 +51,7 @@ type transfers struct {
 }
 
 func TestTransfersTakeEffectOnceThroughKills(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	c := newCluster(t, drill.Options{})
 	c.Up()

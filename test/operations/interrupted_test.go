@@ -15,6 +15,8 @@ import (
 
 // TestAnInterruptedStartIsRepaired kills a standby's nodeos at several points of each kind of start.
 func TestAnInterruptedStartIsRepaired(t *testing.T) {
+	t.Attr("ci", "real-alone")
+	t.Attr("clusters", "4")
 	t.Parallel()
 	for name, start := range map[string]struct {
 		snapshot bool

@@ -61,6 +61,7 @@ func (b *sandbox) awaitWholeLogs(keeper *drill.Member) {
 
 // The stand-in's next version has another state format, as Spring has for Leap.
 func TestARollbackKeepsTheLogs(t *testing.T) {
+	t.Attr("ci", "real")
 	t.Parallel()
 	b, keeper := withHistory(t)
 	next, flags := cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS_NEXT"), os.Getenv("ROUNDTABLE_TEST_NODEOS")), ""
@@ -80,6 +81,7 @@ func TestARollbackKeepsTheLogs(t *testing.T) {
 
 // nodeos syncs none of its logs, so a power loss can leave zeros at their ends.
 func TestAPowerLossKeepsTheLogs(t *testing.T) {
+	t.Attr("ci", "real")
 	t.Parallel()
 	b, keeper := withHistory(t)
 	if b.baseline().holder == keeper.ID {

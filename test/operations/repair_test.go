@@ -44,6 +44,7 @@ func (b *sandbox) powerCycle() {
 
 // TestPowerCycle: all machines lose power while a configuration with which no node starts is waiting for its rollout.
 func TestPowerCycle(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := withTemplates(t, `rollout = "manual"`)
 	power := box.NewPower(b.Box)
@@ -100,6 +101,7 @@ func TestPowerCycle(t *testing.T) {
 
 // TestOneFinalizerKeyOnTwoNodes copies a template with a finalizer key. No manager exits because of it, and at most one node uses the key.
 func TestOneFinalizerKeyOnTwoNodes(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := withTemplates(t, stepTimeout)
 	// The stand-in does not support BLS keys.

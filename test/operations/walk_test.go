@@ -165,6 +165,8 @@ func matrix(full bool) (cells []cell) {
 // the operation ends, with a reason if it failed; every node runs the version that the operation reports; the next operation succeeds; and
 // nothing was signed twice. The steps are hit exactly: the managers wait at a step while a file requests it (manager.EnvHold).
 func TestKillAtEveryStep(t *testing.T) {
+	t.Attr("ci", "kill-points")
+	t.Attr("clusters", "6")
 	t.Parallel()
 	box.RunKillMatrix(t, 6, matrix, func(t *testing.T, _ int) *sandbox { return layOut(t, drill.Options{}).up() }, (*sandbox).kill, func(*sandbox) {})
 }

@@ -17,6 +17,7 @@ import (
 
 // The relays are the producers' only way to the chain, so a gap in their service would cost slots.
 func TestRollsRelaysInFrontOfProducers(t *testing.T) {
+	t.Attr("ci", "releases")
 	b := box.New(t, built, drill.Options{Nodeos: realNodeos, Producers: 3, Savanna: true})
 	program := filepath.Join(b.Dir, "relay-manager")
 	install := func(from string) {

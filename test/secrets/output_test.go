@@ -37,6 +37,7 @@ import (
 // TestOutputOfJobsAndHooksStaysOnItsHost lets every kind of program print random secrets that no manager knows, in
 // random encodings and lines, and then fail. Only `logs` and `job logs` may show them.
 func TestOutputOfJobsAndHooksStaysOnItsHost(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, LogLevel: "debug"})
 	p := &printers{sandbox: b, random: rand.New(rand.NewPCG(kit.Seed(t), 0)), secrets: map[string][]string{}}

@@ -48,6 +48,7 @@ const (
 // TestNoSecretIsTold runs a cluster with TLS and searches for its secrets wherever they could be read: in every log and file, every member's
 // response to every GET request, the command's output, and the errors for invalid input.
 func TestNoSecretIsTold(t *testing.T) {
+	t.Attr("ci", "safety")
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug", Readers: 1})
 	b.plant()

@@ -263,6 +263,7 @@ func (w *world) swept() error {
 // repository fails: no slot is doubled, every operation ends, each plan fires once each time, completed backups were committed, and a sweep
 // removes everything else.
 func TestBackupSeeds(t *testing.T) {
+	t.Attr("ci", "also-race")
 	seeds := uint64(6)
 	if raced || testing.Short() {
 		seeds = 1

@@ -139,6 +139,7 @@ func measure(t *testing.T, s schedule, f fault, runs uint64, most int) (l losses
 }
 
 func TestWhatAFaultCosts(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
@@ -195,6 +196,7 @@ func TestWhatAFaultCosts(t *testing.T) {
 
 // Among other producers, a failure may come at the start or the end of our window.
 func TestWhatAKillCostsAmongProducers(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
@@ -213,6 +215,7 @@ func TestWhatAKillCostsAmongProducers(t *testing.T) {
 
 // The holder signs on by the leader's answers, and gives way if its own log stays behind [L19].
 func TestWhatAHungDiskCosts(t *testing.T) {
+	t.Attr("ci", "core")
 	near := apart(40 * time.Millisecond)
 	full := near
 	full.Fill = span(100 * time.Millisecond)
@@ -237,6 +240,7 @@ func TestWhatAHungDiskCosts(t *testing.T) {
 }
 
 func TestWhatPacketLossCosts(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
@@ -250,6 +254,7 @@ func TestWhatPacketLossCosts(t *testing.T) {
 
 // The short lease tolerates less noise than the fixed one, but must not lose much more by it.
 func TestWhatNoiseCosts(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}

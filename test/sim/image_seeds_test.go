@@ -48,6 +48,7 @@ func drawImagePlan(d dice, s schedule) imagePlan {
 // TestPutBackSeeds puts hosts back from images. No slot is signed twice, all states become equal, and the cluster
 // produces again, alone or by the command that status prints. No transfer is paid twice, and periodic jobs go on.
 func TestPutBackSeeds(t *testing.T) {
+	t.Attr("ci", "core also-race")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	first, last := seedRange(t, seedsByDefault/5)
 	diverged, hinted := 0, 0

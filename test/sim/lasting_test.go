@@ -19,6 +19,7 @@ const forever = span(time.Hour)
 // TestLastingFaults checks that production goes on under a fault that lasts, as long as a fit node reaches a majority,
 // and that the effects of other faults end with them.
 func TestLastingFaults(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}

@@ -61,6 +61,7 @@ func (results dayResults) String() string {
 }
 
 func TestDenseNoise(t *testing.T) {
+	t.Attr("ci", "noise")
 	const length = 40 * time.Minute
 	for _, h := range kit.Sample(t, "kinds of hosts", []hosts{cloudHosts, farHosts}) {
 		t.Run(h.name, func(t *testing.T) {
@@ -93,6 +94,7 @@ func TestDenseNoise(t *testing.T) {
 
 // TestAYear estimates the slots that noise costs a cluster among 21 producers, beyond what it costs a plain nodeos.
 func TestAYear(t *testing.T) {
+	t.Attr("ci", "noise")
 	const length = 2 * time.Hour
 	const slotsPerYear = 2.0 / 21 * 365 * 24 * float64(time.Hour) / float64(length) // for one slot of one run
 	// savedByFailovers is what failures and restarts cost a plain nodeos in a year: see docs/measurements.md.

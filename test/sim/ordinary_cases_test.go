@@ -29,6 +29,7 @@ func ordinaryDay(t *testing.T, h hosts, f finality) day {
 var calmHosts = hosts{name: "calm", roundTrip: 40 * time.Millisecond}
 
 func TestOrdinaryDay(t *testing.T) {
+	t.Attr("ci", "ordinary-day")
 	for _, h := range allHosts {
 		for _, f := range []finality{beforeSavanna, fixedKey, switchableKey} {
 			t.Run(h.name+"/"+string(f), func(t *testing.T) {
@@ -85,6 +86,7 @@ func wantAlert(t *testing.T, got dayResult, code, severity, text string) {
 }
 
 func TestNeighborsMoveNothing(t *testing.T) {
+	t.Attr("ci", "ordinary-day")
 	by := func(ms time.Duration) []time.Duration { return []time.Duration{ms * time.Millisecond} }
 	for name, n := range map[string]neighbors{
 		"the next drops one block":   {nextLate: 1, lateBy: by(700)},
@@ -117,6 +119,7 @@ func TestASmallLossInEveryWindowIsNoticed(t *testing.T) {
 }
 
 func TestOptionalWorkKeepsOurVote(t *testing.T) {
+	t.Attr("ci", "ordinary-day")
 	reasons := map[finality]string{fixedKey: "no working [finalizer] section", switchableKey: "could not be passed on"}
 	for f, reason := range reasons {
 		d := ordinaryDay(t, calmHosts, f)
@@ -132,6 +135,7 @@ func TestOptionalWorkKeepsOurVote(t *testing.T) {
 }
 
 func TestOptionalWorkKeepsTheLastStandby(t *testing.T) {
+	t.Attr("ci", "ordinary-day")
 	d := ordinaryDay(t, calmHosts, beforeSavanna)
 	d.length, d.fault = 80*time.Minute, func(w *world) error { return w.kill(w.members[2]) }
 	got := d.cluster(t)

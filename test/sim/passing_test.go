@@ -17,6 +17,7 @@ const recoveryTime = 10 * time.Second
 
 // TestPassingFaults checks that the effects of a stall end with it, in every shape of cluster and without an operator.
 func TestPassingFaults(t *testing.T) {
+	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}

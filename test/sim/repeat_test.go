@@ -11,6 +11,7 @@ var exact bool
 // TestRepeats runs seeds twice. With the overlay, every log entry and its time must be the same; without it, only the
 // verdict. ROUNDTABLE_REPEATS sets the number of seeds.
 func TestRepeats(t *testing.T) {
+	t.Attr("ci", "core")
 	seeds := repeatsByDefault
 	if text := os.Getenv("ROUNDTABLE_REPEATS"); text != "" {
 		seeds = number(t, text)

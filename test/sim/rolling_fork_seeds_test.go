@@ -66,6 +66,7 @@ func drawForkSchedule(d dice) forkSchedule {
 // The result names each member that did not, and that member follows when it can. Optional work keeps away from the
 // block, and no later block comes from the old version.
 func TestHardForkSeeds(t *testing.T) {
+	t.Attr("ci", "also-race")
 	count := uint64(40)
 	if testing.Short() {
 		count = 2

@@ -112,6 +112,7 @@ func seedRange(t *testing.T, count uint64) (first, last uint64) {
 
 // TestSeeds runs the seeds sequentially, because the libraries' random numbers are shared by the process.
 func TestSeeds(t *testing.T) {
+	t.Attr("ci", "core also-race seeds")
 	first, last := seedRange(t, seedsByDefault)
 	verbose := os.Getenv("ROUNDTABLE_SEED") != ""
 	c := &costs{missed: map[string][]int{}}
@@ -125,6 +126,7 @@ func TestSeeds(t *testing.T) {
 
 // TestSchedules runs the stored schedules, which have failed before, or one in a file.
 func TestSchedules(t *testing.T) {
+	t.Attr("ci", "core also-race")
 	paths, err := filepath.Glob("testdata/*.json")
 	if err != nil {
 		t.Fatal(err)

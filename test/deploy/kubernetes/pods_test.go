@@ -24,6 +24,7 @@ import (
 
 // TestPods follows docs/containers.md in containers.
 func TestPods(t *testing.T) {
+	t.Attr("ci", "containers")
 	image := buildImage(t)
 	for name, test := range map[string]func(*testing.T, *site){
 		"BadSetting":             testBadSetting,

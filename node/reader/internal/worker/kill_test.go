@@ -26,6 +26,7 @@ const killsPerRound = 25
 // TestKilledAtRandomPoints kills the child while nodeos writes, and sometimes nodeos too. The seed decides what is
 // written before each kill and how long the child runs, but not how far it gets in that time.
 func TestKilledAtRandomPoints(t *testing.T) {
+	t.Attr("ci", "crash-points")
 	t.Parallel()
 	kills := 2 * killsPerRound
 	switch {
