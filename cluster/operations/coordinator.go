@@ -85,12 +85,6 @@ func New(c Config) (*Coordinator, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
 	if c.Hold == nil {
 		c.Hold = func(string) bool { return false }
 	}
@@ -103,9 +97,13 @@ func New(c Config) (*Coordinator, error) {
 	return m, nil
 }
 
-// validate requires the options whose zero value would turn a rule off.
+// validate requires the options whose zero value would turn a rule off, or hide missing wiring.
 func (c Config) validate() error {
 	switch {
+	case c.Now == nil:
+		return errors.New("operations: Config.Now is required")
+	case c.Log == nil:
+		return errors.New("operations: Config.Log is required")
 	case c.Node != nil && c.Updater == nil:
 		return errors.New("operations: Config.Updater is required with a node")
 	case c.Node != nil && c.BeforeStop == nil:
