@@ -16,7 +16,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
@@ -24,6 +23,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/metrics"
+	"roundtable/node"
 	"roundtable/node/gate"
 )
 
@@ -208,9 +208,14 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 		Local: func() Local {
 			return Local{
 				Node: &LocalNode{
-					State: "running", Head: chain.Block{Slot: slotNow - 1, Num: 999}, LIB: 997, Peers: 2, Starts: 2, Restarts: 1,
-					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: status.LocalDB{Size: 10, Used: 7, Free: 3}, SnapshotAge: 60,
-					Disks: []LocalDisk{{"/data", 10, 4}},
+					Process: node.Status{State: node.StateRunning, Starts: 2, Restarts: 1},
+					View: node.View{
+						Head: chain.Block{Slot: slotNow - 1, Num: 999}, LIB: 997, Peers: 2, PausedKnown: true,
+						DB: node.DBSize{Size: 10, Used: 7, Free: 3},
+					},
+					Log:         node.LogStats{ByLevel: map[string]uint64{"warn": 4}, Unknown: 5},
+					SnapshotAge: 60,
+					Disks:       []LocalDisk{{"/data", 10, 4}},
 				},
 				Gate: &gate.Metrics{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
 					SignSeconds: metrics.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1},

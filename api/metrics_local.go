@@ -2,8 +2,8 @@ package api
 
 import (
 	"roundtable/api/status"
-	"roundtable/chain"
 	"roundtable/internal/metrics"
+	"roundtable/node"
 	"roundtable/node/gate"
 )
 
@@ -17,18 +17,10 @@ type Local struct {
 
 // LocalNode is the state of the node. Counts are since this manager started.
 type LocalNode struct {
-	State    string // one of NodeStates
-	Head     chain.Block
-	LIB      uint32
-	Peers    int
-	Paused   bool
-	Starts   uint64
-	Restarts uint64            // starts after an unexpected exit
-	Lines    map[string]uint64 // log lines by level
-	Unknown  uint64            // lines in no known format
-	Dropped  uint64            // lines not copied to the manager's log
-	DB       status.LocalDB    // zero if unknown
-	Disks    []LocalDisk
+	Process node.Status
+	View    node.View
+	Log     node.LogStats
+	Disks   []LocalDisk
 
 	SnapshotAge float64 // age in seconds of the newest local chain snapshot; 0 if unknown
 }
@@ -39,36 +31,38 @@ type LocalDisk struct {
 	Size, Left uint64
 }
 
-// NodeStates lists the values of LocalNode.State.
-var NodeStates = []string{"stopped", "starting", "running", "stopping", "backoff", "failed"}
+var nodeStates = []node.State{
+	node.StateStopped, node.StateStarting, node.StateRunning, node.StateStopping, node.StateBackoff, node.StateFailed,
+}
 
 func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {
-	running := n.State == "running"
+	running := n.Process.State == node.StateRunning
+	paused := n.View.Paused || !n.View.PausedKnown
 	out.Flag(metricNodeUp, running)
-	for _, s := range NodeStates {
-		out.Flag(metricNodeState, s == n.State, s)
+	for _, s := range nodeStates {
+		out.Flag(metricNodeState, s == n.Process.State, string(s))
 	}
-	if n.Head.Num > 0 { // omitted while unknown
-		out.Value(metricNodeHead, float64(n.Head.Num))
-		out.Value(metricNodeLIB, float64(n.LIB))
-		out.Value(metricNodeLag, float64(v.Lag(n.Head)))
-		out.Value(metricHeadNumber, float64(n.Head.Num))
-		out.Value(metricHeadDrift, headAgeSeconds(v.Now, n.Head))
+	if n.View.Head.Num > 0 { // omitted while unknown
+		out.Value(metricNodeHead, float64(n.View.Head.Num))
+		out.Value(metricNodeLIB, float64(n.View.LIB))
+		out.Value(metricNodeLag, float64(v.Lag(n.View.Head)))
+		out.Value(metricHeadNumber, float64(n.View.Head.Num))
+		out.Value(metricHeadDrift, headAgeSeconds(v.Now, n.View.Head))
 	}
 	if running {
-		out.Value(metricNodePeers, float64(n.Peers))
-		out.Value(metricLegacyPeers, float64(n.Peers))
-		out.Flag(metricNodePaused, n.Paused)
+		out.Value(metricNodePeers, float64(n.View.Peers))
+		out.Value(metricLegacyPeers, float64(n.View.Peers))
+		out.Flag(metricNodePaused, paused)
 	}
-	out.Count(metricNodeStarts, n.Starts)
-	out.Count(metricNodeRestarts, n.Restarts)
-	out.Counts(metricLogLines, n.Lines)
-	out.Count(metricLogUnknown, n.Unknown)
-	out.Count(metricLogDropped, n.Dropped)
+	out.Count(metricNodeStarts, uint64(n.Process.Starts))
+	out.Count(metricNodeRestarts, uint64(n.Process.Restarts))
+	out.Counts(metricLogLines, n.Log.ByLevel)
+	out.Count(metricLogUnknown, n.Log.Unknown)
+	out.Count(metricLogDropped, n.Log.Dropped)
 
-	out.Flag(metricProducing, running && !n.Paused)
-	if n.DB.Size > 0 {
-		collectDB(n.DB, out)
+	out.Flag(metricProducing, running && !paused)
+	if db := n.View.DB; db.Size > 0 {
+		collectDB(status.LocalDB{Size: db.Size, Used: db.Used, Free: db.Free, Reclaimable: db.Reclaimable}, out)
 	}
 	if n.SnapshotAge > 0 {
 		out.Value(metricSnapshotAge, n.SnapshotAge)

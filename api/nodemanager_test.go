@@ -17,13 +17,14 @@ import (
 	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/node"
 )
 
 // process is a fake local node that stops as soon as it is halted.
 type process struct {
 	mu     sync.Mutex
 	state  string
-	starts uint64
+	starts int
 	halts  []uint64
 }
 
@@ -37,7 +38,7 @@ func (p *process) attach(s *Server) {
 	s.cfg.Local = func() Local {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return Local{Node: &LocalNode{State: p.state, Starts: p.starts}}
+		return Local{Node: &LocalNode{Process: node.Status{State: node.State(p.state), Starts: p.starts}}}
 	}
 	s.cfg.Halt = func(index uint64) {
 		p.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/node"
 	"roundtable/test/kit"
 )
 
@@ -94,7 +95,7 @@ func TestUnknownValuesAreOmitted(t *testing.T) {
 	})
 	w.Reports["c"] = health.Peer{}
 	s := w.server(t)
-	s.cfg.Local = func() Local { return Local{Node: &LocalNode{State: "failed", Paused: true}} }
+	s.cfg.Local = func() Local { return Local{Node: &LocalNode{Process: node.Status{State: node.StateFailed}}} }
 	if hasAlert(s, wire.AlertNotScheduled) || hasAlert(s, wire.AlertHolderPaused) || !s.status.Snapshot().Round().Producers[0].InSchedule {
 		t.Errorf("%v", s.Alerts())
 	}
