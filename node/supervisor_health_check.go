@@ -123,7 +123,7 @@ type ProveConfig struct {
 	Best     func() chain.Block // the best head of the other members; nil = none is known
 	Proof    Proof              // the requirements
 	Progress func(text string)  // receives each new progress message from See; may be nil
-	Now      func() time.Time   // the Monitor's clock; nil = time.Now
+	Now      func() time.Time   // the Monitor's clock; required
 
 	// Counted is like Progress, but also receives the number of blocks that have arrived on time and the number
 	// required.
@@ -134,9 +134,6 @@ type ProveConfig struct {
 // missing. The caller must ensure that the responding process is the right one, which is guaranteed once
 // Supervisor.Start or Restart succeeds.
 func Prove(ctx context.Context, cfg ProveConfig) error {
-	if cfg.Now == nil {
-		cfg.Now = time.Now
-	}
 	ticker := time.NewTicker(time.Second) // Now and Best can change without a new view
 	defer ticker.Stop()
 	for last := ""; ; {

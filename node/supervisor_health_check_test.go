@@ -227,7 +227,7 @@ func TestProve(t *testing.T) {
 		var told []string
 		progress := func(text string) { mu.Lock(); defer mu.Unlock(); told = append(told, text) }
 		done := make(chan error, 1)
-		go func() { done <- Prove(t.Context(), ProveConfig{Monitor: f, Progress: progress}) }()
+		go func() { done <- Prove(t.Context(), ProveConfig{Monitor: f, Progress: progress, Now: time.Now}) }()
 		for i := range 6 {
 			time.Sleep(500 * ms)
 			synctest.Wait()
@@ -247,7 +247,7 @@ func TestProve(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // no more blocks arrive
 		defer cancel()
-		err := Prove(ctx, ProveConfig{Monitor: f, Best: func() chain.Block { return chain.Block{} }})
+		err := Prove(ctx, ProveConfig{Monitor: f, Best: func() chain.Block { return chain.Block{} }, Now: time.Now})
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no block for 30s: the chain has stopped at #6") {
 			t.Error(err)
 		}

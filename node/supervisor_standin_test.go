@@ -123,7 +123,7 @@ func TestWithSimnodeos(t *testing.T) {
 	}
 	m.Poke()
 	b.until("producing", func(v *View) bool { return v.Head.Num >= 5 && v.LIB > 2 && !v.Paused && v.Healthy })
-	if err := Prove(t.Context(), ProveConfig{Monitor: b}); err != nil { // its own blocks count
+	if err := Prove(t.Context(), ProveConfig{Monitor: b, Now: time.Now}); err != nil { // its own blocks count
 		t.Error(err)
 	}
 	if err := client.Pause(t.Context()); err != nil {

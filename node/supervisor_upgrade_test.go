@@ -70,7 +70,10 @@ func TestUpgradeOfAStandby(t *testing.T) {
 	prove := func(limit time.Duration) (texts []string, err error) {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
-		err = Prove(ctx, ProveConfig{Monitor: m, Best: head, Proof: Proof{Peers: 1}, Progress: func(text string) { texts = append(texts, text) }})
+		err = Prove(ctx, ProveConfig{
+			Monitor: m, Best: head, Proof: Proof{Peers: 1}, Progress: func(text string) { texts = append(texts, text) },
+			Now: time.Now,
+		})
 		return texts, err
 	}
 	proved := func(tag string) {
