@@ -19,19 +19,21 @@ var decoder = regexp.MustCompile(`textfile\.(Decode|DecodeTidy|NewReader|Read|Re
 
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
-	"api/join_repeat.go":             "a request comes from a program",
-	"node/attach/guard.go":           "the guard file is ours",
-	"node/attach/keys.go":            "gate.ParseKeys decodes",
-	"node/attach/record.go":          "the record is ours",
-	"node/attach/untrusted.go":       "the guard file and the drop-in are ours",
-	"cmd/roundtable/setup/all.go":    "it copies bytes, and gate.ParseKeys decodes",
-	"cmd/roundtable/setup/attach.go": "gate.ParseKeys and security.ParseCertificates decode",
-	"cmd/roundtable/setup/copy.go":   "it copies bytes",
-	"api/alert/alert.go":             "the file is built in",
-	"internal/kube/pod.go":           "the kubelet writes the files",
-	"manager/reach.go":               "security.LoadCA decodes",
-	"internal/security/request.go":   "a request comes from a program",
-	"internal/watch/watch.go":        "it detects any change",
+	"api/join_repeat.go":               "a request comes from a program",
+	"node/attach/guard.go":             "the guard file is ours",
+	"node/attach/keys.go":              "gate.ParseKeys decodes",
+	"node/attach/record.go":            "the record is ours",
+	"node/attach/untrusted.go":         "the guard file and the drop-in are ours",
+	"cmd/roundtable/setup/all.go":      "it copies bytes, and gate.ParseKeys decodes",
+	"cmd/roundtable/setup/attach.go":   "gate.ParseKeys and security.ParseCertificates decode",
+	"cmd/roundtable/setup/copy.go":     "it copies bytes",
+	"api/alert/alert.go":               "the file is built in",
+	"internal/kube/pod.go":             "the kubelet writes the files",
+	"manager/reach.go":                 "security.LoadCA decodes",
+	"internal/security/certmanager.go": "an issued certificate comes from a program",
+	"internal/tomlfile/tomlfile.go":    "it is given text, and reads no file",
+	"internal/security/request.go":     "a request comes from a program",
+	"internal/watch/watch.go":          "it detects any change",
 }
 
 // notForUsers are the folders whose programs read no file of a user, or only through package config.
