@@ -8,9 +8,9 @@ const (
 
 const (
 	backupPkg   = "backup/runner"
-	asideFile   = backupPkg + "/internal/nodedata/aside.go"
+	asideFile   = "backup/nodedata/aside.go"
 	rescueFile  = backupPkg + "/rescue.go"
-	chooseFile  = backupPkg + "/internal/startplan/choose.go"
+	chooseFile  = backupPkg + "/startplan/choose.go"
 	launchFile  = backupPkg + "/launch.go"
 	oneOffsFile = backupPkg + "/oneoff.go"
 )
@@ -54,7 +54,7 @@ var _ = register(
 	},
 	mutant{
 		name: "rescue: all of the state's folder is state", guard: onlyCopy,
-		file:  backupPkg + "/internal/nodedata/swapfixed.go",
+		file:  "backup/nodedata/swapfixed.go",
 		edits: []string{"onlyState && !node.IsStateFile(entry)", "onlyState && false"},
 		pkg:   backupPkg, by: []string{"TestRescueMovesOnlyTheState"},
 		world: "a power loss takes the traces from a node that keeps them beside its state",

@@ -8,7 +8,7 @@ const (
 // planMutant removes a guard of attach's plan.
 func planMutant(name, guard, file, old, mutated, test, world string) mutant {
 	return mutant{
-		name: name, guard: guard, file: "attach/" + file, edits: []string{old, mutated},
+		name: name, guard: guard, file: "node/attach/" + file, edits: []string{old, mutated},
 		pkg: "node/attach", by: []string{test}, world: world,
 	}
 }
