@@ -23,7 +23,7 @@ var _ = register(
 	leapMutant("a clock step taints only the lines that were written", "leap.go", "l.step = stepWriting", "l.step = stepPast", wrongSlot),
 	leapMutant("the head outlasts a fork switch", "leap.go", "l.forgetHead()\n\t\treturn logLine{kind: lineVoid}", "return logLine{kind: lineVoid}", wrongSlot),
 	leapMutant("an announcement outlasts a fork switch", "leap.go", "return logLine{kind: lineVoid}, true", "return logLine{}, true", wrongSlot),
-	leapMutant("a block of another fork counts as the head", "leap.go", `{gate.LogNotApplied, "on_incoming_block"},`, "", wrongSlot),
+	leapMutant("a block of another fork counts as the head", "leap.go", `{LogNotApplied, "on_incoming_block"},`, "", wrongSlot),
 	leapMutant("the head outlasts a report in an unknown form", "leap.go", "} else {\n\t\t\t\tl.forgetHead()\n\t\t\t}", "}", wrongSlot),
 	leapMutant("any thread and function may report the head", "leap.go", `ok && writtenBy("info ", producerFile, report.method)`, "ok",
 		"a stranger's text at the start of a message chooses the slot"),

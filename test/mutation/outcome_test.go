@@ -45,7 +45,7 @@ var _ = register(
 		"TestAForkWithANeighborIsNotTheHoldersFault", "a late neighbor moves the lease"),
 
 	caughtIn("fsm/model", "TestOnlyOneSideOfARecoveryBegins", takesTurns, "fence: both sides use the same window",
-		"cluster/control/recovery_turns.go", "Side(first/c.Round%2) == side && ", "", "both sign the next one"),
+		"cluster/control/recovery_turns.go", "RecoverySide(first/c.Round%2) == side && ", "", "both sign the next one"),
 	caughtIn("test/sim", "TestTheFenceWhileVotedOut", takesTurns, "survivor: waits only for a time",
 		"cluster/control/lease_outside_producer.go", "return m.turnWaitReason(s, n, now)", `return ""`, "12 slots are signed twice"),
 	caughtIn("test/sim", "TestASlowDiskStillElects", byDeeds, "member: elections do not back off",
