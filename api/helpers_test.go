@@ -25,6 +25,8 @@ import (
 	"roundtable/internal/metrics"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 func TestMain(m *testing.M) {
@@ -211,9 +213,9 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 					Process: node.Status{State: node.StateRunning, Starts: 2, Restarts: 1},
 					View: node.View{
 						Head: chain.Block{Slot: slotNow - 1, Num: 999}, LIB: 997, Peers: 2, PausedKnown: true,
-						DB: node.DBSize{Size: 10, Used: 7, Free: 3},
+						DB: nodeapi.DBSize{Size: 10, Used: 7, Free: 3},
 					},
-					Log:         node.LogStats{ByLevel: map[string]uint64{"warn": 4}, Unknown: 5},
+					Log:         nodelog.Stats{ByLevel: map[string]uint64{"warn": 4}, Unknown: 5},
 					SnapshotAge: 60,
 					Disks:       []LocalDisk{{"/data", 10, 4}},
 				},

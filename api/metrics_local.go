@@ -5,6 +5,7 @@ import (
 	"roundtable/internal/metrics"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodelog"
 )
 
 // Local is the current state of this manager's node and gate.
@@ -19,7 +20,7 @@ type Local struct {
 type LocalNode struct {
 	Process node.Status
 	View    node.View
-	Log     node.LogStats
+	Log     nodelog.Stats
 	Disks   []LocalDisk
 
 	SnapshotAge float64 // age in seconds of the newest local chain snapshot; 0 if unknown

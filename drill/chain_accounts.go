@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -88,16 +88,16 @@ func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 		return err
 	}
 	accounts := new(batch)
-	for _, name := range []tx.Name{tokenAccount, payeeAccount} {
+	for _, name := range []nodeapi.Name{tokenAccount, payeeAccount} {
 		account, err := newAccount(name, s.genesisKey().Public())
 		accounts.add(err, account)
 	}
-	permission := new(batch).call(systemAccount, "updateauth", systemAccount, func(p *tx.Packer) {
+	permission := new(batch).call(systemAccount, "updateauth", systemAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		p.Name(jobPermission)
 		p.Name("active") // its parent
 		packAuthority(p, key)
-	}).call(systemAccount, "linkauth", systemAccount, func(p *tx.Packer) {
+	}).call(systemAccount, "linkauth", systemAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		p.Name(tokenAccount)
 		p.Name("transfer")

@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
-	"roundtable/node"
 	"roundtable/node/finalizer"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // A real nodeos starts a chain with one producer, eosio, and without instant finality. Everything else is set up by
@@ -24,7 +23,7 @@ const systemAccount = "eosio"
 // bootstrapTimeout limits a chain's bootstrap. The schedule changes only between rounds, which last 6 s.
 const bootstrapTimeout = 60 * time.Second
 
-var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
+var systemAuth = []nodeapi.Permission{{Actor: systemAccount, Name: "active"}}
 
 // bootstrap sets the chain's producers and, with instant finality, its finalizers. It uses the other producers' node,
 // which is the only one producing until then.
@@ -39,9 +38,9 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		fmt.Sprintf(`{"protocol_features_to_activate":[%q]}`, first), new(any)); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
-	begin := []tx.Action{setCode(bootCode), {Account: systemAccount, Name: "activate", Auth: systemAuth, Data: others}}
+	begin := []nodeapi.Action{setCode(bootCode), {Account: systemAccount, Name: "activate", Auth: systemAuth, Data: others}}
 	for _, name := range s.Schedule() { // the accounts must exist before another transaction can name them
-		account, err := newAccount(tx.Name(name), s.genesisKey().Public())
+		account, err := newAccount(nodeapi.Name(name), s.genesisKey().Public())
 		if err != nil {
 			return err
 		}
@@ -79,12 +78,12 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 // bootStep is a bootstrap transaction, and a check that it took effect.
 type bootStep struct {
 	name    string
-	actions []tx.Action
+	actions []nodeapi.Action
 	done    func(context.Context) error
 }
 
 // bootSteps returns the bootstrap steps; the first sends the actions in begin. Each depends on the previous one.
-func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
+func (s *Sandbox) bootSteps(begin []nodeapi.Action) ([]bootStep, error) {
 	producers, err := s.producersAction(s.Schedule())
 	if err != nil {
 		return nil, err
@@ -92,21 +91,21 @@ func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	if !s.opts.Savanna {
 		return []bootStep{
 			{"protocol features", begin, s.featureActive("WTMSIG_BLOCK_SIGNATURES")},
-			{"producers", []tx.Action{setCode(producersCode), producers}, s.scheduleActive(s.Schedule())},
+			{"producers", []nodeapi.Action{setCode(producersCode), producers}, s.scheduleActive(s.Schedule())},
 		}, nil
 	}
 	finality, err := s.finalityActions()
 	return []bootStep{
 		{"protocol features", begin, s.featureActive("SAVANNA")},
 		{"finalizers", finality, s.finalityActive},
-		{"producers", []tx.Action{producers}, s.scheduleActive(s.Schedule())},
+		{"producers", []nodeapi.Action{producers}, s.scheduleActive(s.Schedule())},
 	}, err
 }
 
 // features returns the digest of PREACTIVATE_FEATURE, which allows other protocol features to be activated, and the
 // other features' digests in dependency order.
 func (s *Sandbox) features(ctx context.Context) (first string, others []byte, err error) {
-	var list []node.Feature
+	var list []nodeapi.Feature
 	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
 		return s.post(ctx, s.others.NodeHTTP()+"/v1/producer/get_supported_protocol_features", "{}", &list)
 	}); err != nil {
@@ -137,7 +136,7 @@ type policyEntry struct {
 
 // packPolicy packs a finalizer policy whose members have equal weight. Finality needs two thirds of the votes.
 func packPolicy(finalizers []policyEntry) ([]byte, error) {
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.Uint64(uint64((2*len(finalizers) + 2) / 3))
 	p.Len(len(finalizers))
 	for _, f := range finalizers {
@@ -159,19 +158,19 @@ func (s *Sandbox) finalizers() []*Member {
 
 // finalityActions returns the actions that deploy the system contract and set the first finalizer policy, in which
 // our first key is active. Our other keys are registered, so that actfinkey can activate one.
-func (s *Sandbox) finalityActions() ([]tx.Action, error) {
-	actions := []tx.Action{setCode(systemCode)}
+func (s *Sandbox) finalityActions() ([]nodeapi.Action, error) {
+	actions := []nodeapi.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {
 		data, err := packPolicy(append([]policyEntry{{s.Producer, m.finalizer}}, s.others.finalizers...))
 		if err != nil {
 			return nil, err
 		}
 		if i == 0 {
-			actions = append(actions, tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: data})
+			actions = append(actions, nodeapi.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: data})
 		}
 		id := strings.TrimPrefix(m.finalizer.Public, "PUB_BLS_")[:8]
 		actions = append(actions,
-			tx.Action{Account: systemAccount, Name: "regfinkey", Auth: systemAuth, Data: slices.Concat([]byte(id), data)})
+			nodeapi.Action{Account: systemAccount, Name: "regfinkey", Auth: systemAuth, Data: slices.Concat([]byte(id), data)})
 	}
 	permission, err := s.permitActivation()
 	return append(actions, permission...), err
@@ -181,9 +180,9 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 const activationPermission = "finkey"
 
 // permitActivation returns the actions that create activationPermission, with its own key.
-func (s *Sandbox) permitActivation() ([]tx.Action, error) {
-	producer := tx.Name(s.Producer)
-	var update, link tx.Packer
+func (s *Sandbox) permitActivation() ([]nodeapi.Action, error) {
+	producer := nodeapi.Name(s.Producer)
+	var update, link nodeapi.Packer
 	update.Name(producer)
 	update.Name(activationPermission)
 	update.Name("active") // its parent
@@ -194,8 +193,8 @@ func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	link.Name(activationPermission)
 	permission, err1 := update.Bytes()
 	linked, err2 := link.Bytes()
-	auth := []tx.Permission{{Actor: producer, Name: "active"}}
-	return []tx.Action{
+	auth := []nodeapi.Permission{{Actor: producer, Name: "active"}}
+	return []nodeapi.Action{
 		{Account: systemAccount, Name: "updateauth", Auth: auth, Data: permission},
 		{Account: systemAccount, Name: "linkauth", Auth: auth, Data: linked},
 	}, errors.Join(err1, err2)
@@ -215,11 +214,11 @@ func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
 	return Poll(ctx, 100*time.Millisecond, s.scheduleActive(names))
 }
 
-func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
-	var p tx.Packer
+func (s *Sandbox) producersAction(names []string) (nodeapi.Action, error) {
+	var p nodeapi.Packer
 	p.Len(len(names))
 	for _, name := range names {
-		p.Name(tx.Name(name))
+		p.Name(nodeapi.Name(name))
 		p.Len(0) // the only variant of a block signing authority
 		p.Uint32(1)
 		p.Len(1)
@@ -227,7 +226,7 @@ func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
 		p.Uint16(1)
 	}
 	data, err := p.Bytes()
-	return tx.Action{Account: systemAccount, Name: "setprods", Auth: systemAuth, Data: data}, err
+	return nodeapi.Action{Account: systemAccount, Name: "setprods", Auth: systemAuth, Data: data}, err
 }
 
 func (s *Sandbox) keyOf(producer string) k1.PublicKey {
@@ -240,13 +239,13 @@ func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 func (s *Sandbox) featureActive(feature string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now struct {
-			Features []node.Feature `json:"activated_protocol_features"`
+			Features []nodeapi.Feature `json:"activated_protocol_features"`
 		}
 		if err := s.post(ctx, s.others.NodeHTTP()+"/v1/chain/get_activated_protocol_features",
 			`{"limit":1000}`, &now); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(now.Features, func(f node.Feature) bool { return f.Name() == feature }) {
+		if !slices.ContainsFunc(now.Features, func(f nodeapi.Feature) bool { return f.Name() == feature }) {
 			return fmt.Errorf("%s is not active", feature)
 		}
 		return nil
@@ -261,7 +260,7 @@ func (s *Sandbox) finalityActive(ctx context.Context) error {
 
 func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 	return func(ctx context.Context) error {
-		var now node.Schedules
+		var now nodeapi.Schedules
 		if err := s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_producer_schedule", &now); err != nil {
 			return err
 		}
@@ -273,28 +272,28 @@ func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 }
 
 // setCode returns the action that deploys a contract to the system account.
-func setCode(code []byte) tx.Action {
-	var p tx.Packer
+func setCode(code []byte) nodeapi.Action {
+	var p nodeapi.Packer
 	p.Name(systemAccount)
 	p.Uint16(0) // type and version of the virtual machine
 	p.Blob(code)
 	data, _ := p.Bytes() // the name is valid
-	return tx.Action{Account: systemAccount, Name: "setcode", Auth: systemAuth, Data: data}
+	return nodeapi.Action{Account: systemAccount, Name: "setcode", Auth: systemAuth, Data: data}
 }
 
 // newAccount returns the action that creates a single-key account.
-func newAccount(name tx.Name, key k1.PublicKey) (tx.Action, error) {
-	var p tx.Packer
+func newAccount(name nodeapi.Name, key k1.PublicKey) (nodeapi.Action, error) {
+	var p nodeapi.Packer
 	p.Name(systemAccount)
 	p.Name(name)
 	packAuthority(&p, key) // owner
 	packAuthority(&p, key) // active
 	data, err := p.Bytes()
-	return tx.Action{Account: systemAccount, Name: "newaccount", Auth: systemAuth, Data: data}, err
+	return nodeapi.Action{Account: systemAccount, Name: "newaccount", Auth: systemAuth, Data: data}, err
 }
 
 // packAuthority packs a single-key authority.
-func packAuthority(p *tx.Packer, key k1.PublicKey) {
+func packAuthority(p *nodeapi.Packer, key k1.PublicKey) {
 	p.Uint32(1)
 	p.Len(1)
 	p.Key(key)

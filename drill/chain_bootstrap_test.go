@@ -19,8 +19,7 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // The assembled contracts must match their sources.
@@ -197,7 +196,7 @@ func TestBootstrapNodeos(t *testing.T) {
 		t.Fatal(err)
 	}
 	active := func() string {
-		var f node.Finalizers
+		var f nodeapi.Finalizers
 		if err := s.get(t.Context(), s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
 			t.Fatal(err)
 		}
@@ -209,15 +208,15 @@ func TestBootstrapNodeos(t *testing.T) {
 	if key := active(); key != s.Members[0].finalizer.Public {
 		t.Errorf("%s is active", key)
 	}
-	var data tx.Packer
-	data.Name(tx.Name(s.Producer))
+	var data nodeapi.Packer
+	data.Name(nodeapi.Name(s.Producer))
 	data.String(s.Members[1].finalizer.Public)
 	packed, err := data.Bytes()
 	if err != nil {
 		t.Fatal(err)
 	}
-	act := tx.Action{Account: systemAccount, Name: "actfinkey",
-		Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationPermission}}, Data: packed}
+	act := nodeapi.Action{Account: systemAccount, Name: "actfinkey",
+		Auth: []nodeapi.Permission{{Actor: nodeapi.Name(s.Producer), Name: activationPermission}}, Data: packed}
 	if err := s.pushWithKey(t.Context(), s.others.activationKey, s.others.Member, act); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/internal/clock"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // policyFile lists the finalizers of a simulated chain (--sim-finalizers). actfinkey changes it.
@@ -52,8 +52,8 @@ func (s *Sandbox) activeFinalizer(ctx context.Context) (*Member, error) {
 }
 
 // activePolicy returns the chain's active finalizer policy.
-func (s *Sandbox) activePolicy(ctx context.Context) (*node.FinalizerPolicy, error) {
-	var f node.Finalizers
+func (s *Sandbox) activePolicy(ctx context.Context) (*nodeapi.FinalizerPolicy, error) {
+	var f nodeapi.Finalizers
 	if err := s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // With Options.Contracts the chain runs the system contract of public chains instead of the sandbox's own: producers
@@ -31,47 +31,47 @@ const (
 )
 
 // systemAccounts are the accounts that the system contract expects.
-var systemAccounts = []tx.Name{
+var systemAccounts = []nodeapi.Name{
 	tokenAccount, "eosio.bpay", "eosio.vpay", "eosio.saving", "eosio.names", "eosio.ram", "eosio.ramfee", "eosio.stake",
 	"eosio.rex", "eosio.fees", "eosio.reserv",
 }
 
 // batch collects the actions of one transaction, and the first error.
 type batch struct {
-	actions []tx.Action
+	actions []nodeapi.Action
 	err     error
 }
 
 // call adds an action, authorized by the active permission of the account "by".
-func (s *batch) call(contract, action, by tx.Name, arguments func(*tx.Packer)) *batch {
-	var p tx.Packer
+func (s *batch) call(contract, action, by nodeapi.Name, arguments func(*nodeapi.Packer)) *batch {
+	var p nodeapi.Packer
 	arguments(&p)
 	data, err := p.Bytes()
-	auth := []tx.Permission{{Actor: by, Name: "active"}}
-	return s.add(err, tx.Action{Account: contract, Name: action, Auth: auth, Data: data})
+	auth := []nodeapi.Permission{{Actor: by, Name: "active"}}
+	return s.add(err, nodeapi.Action{Account: contract, Name: action, Auth: auth, Data: data})
 }
 
-func (s *batch) add(err error, actions ...tx.Action) *batch {
+func (s *batch) add(err error, actions ...nodeapi.Action) *batch {
 	s.actions = append(s.actions, actions...)
 	s.err = errors.Join(s.err, err)
 	return s
 }
 
 // deploy adds the code and the ABI of a compiled contract: DIR/NAME/NAME.wasm and .abi.
-func (s *batch) deploy(account tx.Name, dir, name string) *batch {
+func (s *batch) deploy(account nodeapi.Name, dir, name string) *batch {
 	code, err1 := os.ReadFile(filepath.Join(dir, name, name+".wasm"))
 	abi, err2 := packABI(filepath.Join(dir, name, name+".abi"))
-	return s.add(errors.Join(err1, err2)).call(systemAccount, "setcode", account, func(p *tx.Packer) {
+	return s.add(errors.Join(err1, err2)).call(systemAccount, "setcode", account, func(p *nodeapi.Packer) {
 		p.Name(account)
 		p.Uint16(0) // type and version of the virtual machine
 		p.Blob(code)
-	}).call(systemAccount, "setabi", account, func(p *tx.Packer) {
+	}).call(systemAccount, "setabi", account, func(p *nodeapi.Packer) {
 		p.Name(account)
 		p.Blob(abi)
 	})
 }
 
-func packTokens(p *tx.Packer, whole uint64) {
+func packTokens(p *nodeapi.Packer, whole uint64) {
 	p.Uint64(whole * 10_000)
 	p.Uint64(tokenSymbol)
 }
@@ -82,7 +82,7 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()
 	accounts := new(batch)
-	for _, name := range append([]tx.Name{voterAccount}, systemAccounts...) {
+	for _, name := range append([]nodeapi.Name{voterAccount}, systemAccounts...) {
 		account, err := newAccount(name, s.genesisKey().Public())
 		accounts.add(err, account)
 	}
@@ -106,7 +106,7 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 	}
 	permission, err := s.permitActivation()
 	steps = append(steps, step{"permission", new(batch).add(err, permission...)},
-		step{"instant finality", new(batch).call(systemAccount, "switchtosvnn", systemAccount, func(*tx.Packer) {})})
+		step{"instant finality", new(batch).call(systemAccount, "switchtosvnn", systemAccount, func(*nodeapi.Packer) {})})
 	for _, step := range steps {
 		err := step.err
 		if err == nil {
@@ -120,10 +120,10 @@ func (s *Sandbox) bootSystemContract(ctx context.Context) error {
 }
 
 func issueTokens() *batch {
-	return new(batch).call(tokenAccount, "create", tokenAccount, func(p *tx.Packer) {
+	return new(batch).call(tokenAccount, "create", tokenAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		packTokens(p, 10*tokenSupply) // maximum supply; the unissued part pays the producers
-	}).call(tokenAccount, "issue", systemAccount, func(p *tx.Packer) {
+	}).call(tokenAccount, "issue", systemAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		packTokens(p, tokenSupply)
 		p.String("")
@@ -132,14 +132,14 @@ func issueTokens() *batch {
 
 // stakeTokens initializes the system contract and stakes tokens for the voter.
 func stakeTokens() *batch {
-	return new(batch).call(systemAccount, "init", systemAccount, func(p *tx.Packer) {
+	return new(batch).call(systemAccount, "init", systemAccount, func(p *nodeapi.Packer) {
 		p.Len(0) // the version
 		p.Uint64(tokenSymbol)
-	}).call(systemAccount, "buyram", systemAccount, func(p *tx.Packer) {
+	}).call(systemAccount, "buyram", systemAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		p.Name(voterAccount)
 		packTokens(p, 1000)
-	}).call(systemAccount, "delegatebw", systemAccount, func(p *tx.Packer) {
+	}).call(systemAccount, "delegatebw", systemAccount, func(p *nodeapi.Packer) {
 		p.Name(systemAccount)
 		p.Name(voterAccount)
 		packTokens(p, voterStake)
@@ -152,20 +152,20 @@ func stakeTokens() *batch {
 func (s *Sandbox) election() *batch {
 	election := new(batch)
 	for _, name := range s.Schedule() {
-		registerProducer(election, tx.Name(name), s.keyOf(name))
+		registerProducer(election, nodeapi.Name(name), s.keyOf(name))
 	}
-	return election.call(systemAccount, "voteproducer", voterAccount, func(p *tx.Packer) {
+	return election.call(systemAccount, "voteproducer", voterAccount, func(p *nodeapi.Packer) {
 		p.Name(voterAccount)
 		p.Uint64(0) // no proxy
 		p.Len(len(s.Schedule()))
 		for _, name := range s.Schedule() {
-			p.Name(tx.Name(name))
+			p.Name(nodeapi.Name(name))
 		}
 	})
 }
 
-func registerProducer(s *batch, name tx.Name, key k1.PublicKey) *batch {
-	return s.call(systemAccount, "regproducer", name, func(p *tx.Packer) {
+func registerProducer(s *batch, name nodeapi.Name, key k1.PublicKey) *batch {
+	return s.call(systemAccount, "regproducer", name, func(p *nodeapi.Packer) {
 		p.Name(name)
 		p.Key(key)
 		p.String("") // URL
@@ -174,8 +174,8 @@ func registerProducer(s *batch, name tx.Name, key k1.PublicKey) *batch {
 }
 
 func registerFinalizer(f policyEntry) *batch {
-	return new(batch).call(systemAccount, "regfinkey", tx.Name(f.description), func(p *tx.Packer) {
-		p.Name(tx.Name(f.description))
+	return new(batch).call(systemAccount, "regfinkey", nodeapi.Name(f.description), func(p *nodeapi.Packer) {
+		p.Name(nodeapi.Name(f.description))
 		p.String(f.key.Public)
 		p.String(f.key.Proof)
 	})
@@ -183,7 +183,7 @@ func registerFinalizer(f policyEntry) *batch {
 
 // RegisterProducer sends regproducer with a different signing key for our producer. It needs Options.Contracts.
 func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error {
-	register := registerProducer(new(batch), tx.Name(s.Producer), key)
+	register := registerProducer(new(batch), nodeapi.Name(s.Producer), key)
 	if register.err != nil {
 		return register.err
 	}
@@ -192,7 +192,7 @@ func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error 
 
 // Transact sends a transaction to the other producers' node on a real chain, retrying until it is accepted or ctx is
 // done, because transactions can time out on a busy machine. It is signed with the key that controls every account.
-func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
+func (s *Sandbox) Transact(ctx context.Context, actions ...nodeapi.Action) error {
 	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
 		return s.push(ctx, s.others.Member, actions...)
 	})
@@ -227,7 +227,7 @@ func packABI(file string) ([]byte, error) {
 	if err := json.Unmarshal(text, &abi); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.String(abi.Version)
 	p.Len(len(abi.Types))
 	for _, t := range abi.Types {
@@ -246,13 +246,13 @@ func packABI(file string) ([]byte, error) {
 	}
 	p.Len(len(abi.Actions))
 	for _, a := range abi.Actions {
-		p.Name(tx.Name(a.Name))
+		p.Name(nodeapi.Name(a.Name))
 		p.String(a.Type)
 		p.String("") // Ricardian contract
 	}
 	p.Len(len(abi.Tables))
 	for _, t := range abi.Tables {
-		p.Name(tx.Name(t.Name))
+		p.Name(nodeapi.Name(t.Name))
 		p.String(t.Index)
 		p.Raw([]byte{0, 0}) // no key names, no key types
 		p.String(t.Type)

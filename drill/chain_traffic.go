@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain/k1"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // On an idle chain, two nodes that produce in the same slot make identical blocks, since signatures are deterministic,
@@ -76,30 +75,30 @@ func (s *Sandbox) closeTraffic() {
 }
 
 // nonceAction returns an action that does nothing, because its account has no contract. n makes the transaction unique.
-func nonceAction(n uint64) tx.Action {
-	var p tx.Packer
+func nonceAction(n uint64) nodeapi.Action {
+	var p nodeapi.Packer
 	p.Uint64(n)
 	data, _ := p.Bytes()
-	return tx.Action{Account: "eosio.null", Name: "nonce", Auth: systemAuth, Data: data}
+	return nodeapi.Action{Account: "eosio.null", Name: "nonce", Auth: systemAuth, Data: data}
 }
 
 // push signs a transaction with the genesis key and sends it to a node. Success means that the node accepted it, not
 // that it is in a block.
-func (s *Sandbox) push(ctx context.Context, to *Member, actions ...tx.Action) error {
+func (s *Sandbox) push(ctx context.Context, to *Member, actions ...nodeapi.Action) error {
 	return s.pushWithKey(ctx, s.genesisKey(), to, actions...)
 }
 
-func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
+func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Member, actions ...nodeapi.Action) error {
 	return s.pushWithExpiry(ctx, trafficExpiry, key, to, actions...)
 }
 
 func (s *Sandbox) pushWithExpiry(ctx context.Context, lifetime time.Duration, key *k1.PrivateKey, to *Member,
-	actions ...tx.Action) error {
-	var info node.Info
+	actions ...nodeapi.Action) error {
+	var info nodeapi.Info
 	if err := s.get(ctx, to.NodeHTTP()+"/v1/chain/get_info", &info); err != nil {
 		return err
 	}
-	signed, err := tx.Sign(info, lifetime, key, actions...)
+	signed, err := nodeapi.Sign(info, lifetime, key, actions...)
 	if err != nil {
 		return err
 	}

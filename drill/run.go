@@ -15,7 +15,7 @@ import (
 	"roundtable/drill/stall"
 	"roundtable/internal/clock"
 	"roundtable/internal/hint"
-	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // Plan describes a drill.
@@ -60,7 +60,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	p.Parallel = max(1, min(p.Parallel, p.Runs))
 	p.Progress = &lockedWriter{w: cmp.Or[io.Writer](p.Progress, io.Discard)}
 	if p.Sandbox.Dir == "" {
-		if p.Sandbox.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
+		if p.Sandbox.Dir, err = os.MkdirTemp(trial.ChoosePlace(trial.Places("")...), "roundtable-"); err != nil {
 			return Report{}, fmt.Errorf("drill: %w", err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/finalizer"
+	"roundtable/node/trial"
 )
 
 // Options configure a sandbox.
@@ -155,7 +156,7 @@ func NewSandbox(o Options) (*Sandbox, error) {
 		}
 	}
 	if o.Dir == "" {
-		if o.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
+		if o.Dir, err = os.MkdirTemp(trial.ChoosePlace(trial.Places("")...), "roundtable-"); err != nil {
 			return nil, fmt.Errorf("drill: %w", err)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/proc"
 	"roundtable/node"
 	"roundtable/node/attach/running"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 )
 
@@ -88,7 +88,7 @@ func newMovingVoter(t *testing.T) movingVoter {
 	policy, err := packPolicy([]policyEntry{{s.Producer, s.outside.finalizer}, s.others.finalizers[0]})
 	v.must(err)
 	v.must(s.push(t.Context(), s.others.Member,
-		tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: policy}))
+		nodeapi.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: policy}))
 	ctx, cancel := context.WithTimeout(t.Context(), bootstrapTimeout)
 	defer cancel()
 	v.must(Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
@@ -124,7 +124,7 @@ func (v movingVoter) keepsVoting(command string, args ...string) {
 	var final uint32
 	var longest time.Duration
 	for advanced := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		var info node.Info
+		var info nodeapi.Info
 		if v.get(ctx, v.others.NodeHTTP()+"/v1/chain/get_info", &info) == nil && info.LIBNum > final {
 			final, advanced = info.LIBNum, time.Now()
 		}

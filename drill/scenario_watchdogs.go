@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/internal/hint"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Scenarios for manager/watchdog. In each, a node must recover, or the lease must move to another member in time,
@@ -135,11 +135,11 @@ func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 		if m.ID == v.Holder {
 			continue
 		}
-		var all []node.Connection
+		var all []nodeapi.Connection
 		if err := post(ctx, d.http, m.NodeHTTP()+"/v1/net/connections", "", &all); err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(all, func(c node.Connection) bool { return c.Peer != "" && c.Connected() }) {
+		if slices.ContainsFunc(all, func(c nodeapi.Connection) bool { return c.Peer != "" && c.Connected() }) {
 			return m, nil
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/clock"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // exposure records the costs of an event other than missed slots.
@@ -94,7 +94,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	var own, counted uint32
 	for clock.Sleep(ctx, exposurePollInterval) == nil {
-		var f node.Finalizers
+		var f nodeapi.Finalizers
 		if s.get(ctx, s.others.NodeHTTP()+"/v1/chain/get_finalizer_info", &f) != nil {
 			continue
 		}

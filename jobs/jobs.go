@@ -23,7 +23,7 @@ import (
 	"roundtable/jobs/runner"
 	"roundtable/jobs/schedule"
 	"roundtable/jobs/spec"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Config holds the dependencies that the manager provides.
@@ -34,7 +34,7 @@ type Config struct {
 	Clock       func() (wrong bool, skew time.Duration) // see control.Manager.Clock
 	FollowedBy  func(member string) bool                // see cluster.Cluster.FollowedBy
 
-	Node      *node.Client    // nil on a witness
+	Node      *nodeapi.Client // nil on a witness
 	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
 
 	Hold func(step string) bool // nil outside of sandboxes

@@ -23,7 +23,7 @@ import (
 	"roundtable/jobs/command"
 	"roundtable/jobs/spec"
 	"roundtable/manager/lastresort"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // The functions in this file run a manager's checks from another process. They are read-only.
@@ -88,7 +88,7 @@ func (v *Verdict) setError(err error) {
 
 // CheckJobs checks a home's job files, plus the jobs that were added through the API and have no file. If api is nil,
 // actions are not checked. No signature is sent to the chain API.
-func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKeys []string, added []fsm.JobSpec) []Verdict {
+func CheckJobs(ctx context.Context, c *config.Config, api *nodeapi.Client, blockKeys []string, added []fsm.JobSpec) []Verdict {
 	files, refused := spec.Read(c.Jobs.Dir)
 	var all []Verdict
 	for _, file := range refused {

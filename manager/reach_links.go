@@ -11,7 +11,7 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/cluster/health"
 	"roundtable/internal/netutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // nodeos does not report where a peer gets its blocks, so each member reports who dialed whom, and whether its
@@ -30,7 +30,7 @@ const (
 // linkInput is one sample of the node's connections.
 type linkInput struct {
 	now, started time.Time // started: the node's start time
-	connections  []node.Connection
+	connections  []nodeapi.Connection
 	settings     []nodeargs.Setting
 	own          string // this member's p2p address
 	others       []memberAddress
@@ -158,11 +158,11 @@ func (in linkInput) clients() (count, limit int) {
 	return count, limit
 }
 
-func carriesBlocks(c node.Connection) bool { return c.Connected() && !c.TransactionsOnly }
+func carriesBlocks(c nodeapi.Connection) bool { return c.Connected() && !c.TransactionsOnly }
 
 // satisfiesDial reports whether connection c leads to the peer that dial targets. If two nodes dial each other, nodeos
 // may keep either connection.
-func satisfiesDial(c, dial node.Connection) bool {
+func satisfiesDial(c, dial nodeapi.Connection) bool {
 	if dial.Peer == "" || c.Peer != "" {
 		return dial.Peer != "" && c.Peer == dial.Peer
 	}
@@ -181,7 +181,7 @@ type memberAddress struct {
 	names       netutil.HostNames
 }
 
-func (a memberAddress) matches(c node.Connection) bool {
+func (a memberAddress) matches(c nodeapi.Connection) bool {
 	if c.Peer != "" && a.names.Same(c.Peer, a.p2p) {
 		return true
 	}
@@ -191,25 +191,25 @@ func (a memberAddress) matches(c node.Connection) bool {
 		(a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port))
 }
 
-func (a memberAddress) onHost(c node.Connection) bool {
+func (a memberAddress) onHost(c nodeapi.Connection) bool {
 	ip := net.ParseIP(c.RemoteIP)
 	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
 }
 
 // classifyLinks separates members' nodes from outside peers. Incoming outside peers count only if there are no outgoing
 // ones.
-func classifyLinks(connections []node.Connection, others []memberAddress) *health.Links {
+func classifyLinks(connections []nodeapi.Connection, others []memberAddress) *health.Links {
 	members := map[string]bool{}
 	hosts := map[string]bool{}
 	outside := map[uint32]bool{}
-	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })
-	var dialed, incoming []node.Connection
+	dials := slices.DeleteFunc(slices.Clone(connections), func(c nodeapi.Connection) bool { return c.Peer == "" })
+	var dialed, incoming []nodeapi.Connection
 	for _, c := range connections {
 		switch member := slices.IndexFunc(others, func(a memberAddress) bool { return a.matches(c) }); {
 		case !carriesBlocks(c):
 		case member >= 0:
 			members[others[member].id] = true
-		case slices.ContainsFunc(dials, func(dial node.Connection) bool { return satisfiesDial(c, dial) }):
+		case slices.ContainsFunc(dials, func(dial nodeapi.Connection) bool { return satisfiesDial(c, dial) }):
 			dialed = append(dialed, c)
 		default:
 			incoming = append(incoming, c)

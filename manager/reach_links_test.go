@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain/nodeargs"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestSortLinks(t *testing.T) {
@@ -22,7 +22,7 @@ func TestSortLinks(t *testing.T) {
 	} {
 		const format = `[{"peer":%q,"remote_ip":%q,"is_socket_open":true,
 			"last_handshake":{"generation":1,"p2p_address":"%s - 1a2b3c4"}}]`
-		var connections []node.Connection
+		var connections []nodeapi.Connection
 		if err := json.Unmarshal(fmt.Appendf(nil, format, c.dialed, c.ip, c.announced), &connections); err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func peerLook(start int, peers string) linkInput {
 		now: time.Unix(1000, 0), started: time.Unix(int64(start), 0), others: []memberAddress{{id: "m2", p2p: "m2:1"}},
 	}
 	for word := range strings.FieldsSeq(peers) {
-		var c node.Connection
+		var c nodeapi.Connection
 		address := strings.TrimLeft(word, "+-") + ":1"
 		if word[0] != '+' {
 			c.Peer = address

@@ -284,7 +284,7 @@ func (s Settings) check(template []Setting) error {
 		}
 	}
 	if len(s.Keys) > 0 {
-		if err := checkSocket(s.Socket); err != nil {
+		if err := CheckSocket(s.Socket); err != nil {
 			return err
 		}
 	}
@@ -329,8 +329,8 @@ func checkHTTP(key, addr string) error {
 	return nil
 }
 
-// checkSocket requires an absolute path that is valid in a socket address and a config.ini.
-func checkSocket(path string) error {
+// CheckSocket requires an absolute path that is valid in a socket address and a config.ini.
+func CheckSocket(path string) error {
 	switch {
 	case !filepath.IsAbs(path):
 		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q is not absolute", path)}

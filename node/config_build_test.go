@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/chain/nodeargs"
+	"roundtable/node/nodelog"
 )
 
 const (
@@ -205,15 +206,15 @@ func TestBuildForPeers(t *testing.T) {
 	s.Template += gossip + "signature-provider = " + peerPub + "=KEY:" + peerPriv + "\np2p-auto-bp-peer = prodcccc,127.0.0.1:18902\np2p-auto-bp-peer = proddddd,d.example:9876:blk\n"
 	b := must[Built](t)(Build(s))
 	if got := values(t, b.Text, "peer-private-key"); !slices.Equal(got, []string{`["` + peerPub + `","` + peerPriv + `"]`}) {
-		t.Errorf("%q", Mask(strings.Join(got, " ")))
+		t.Errorf("%q", nodelog.Mask(strings.Join(got, " ")))
 	}
 	if got := values(t, b.Text, "signature-provider"); !slices.Equal(got, []string{"PUB_BLS_abc=KEY:PVT_BLS_def", devPub + "=KEOSD:unix:///run/rt/gate.sock"}) {
-		t.Errorf("%q", Mask(strings.Join(got, " ")))
+		t.Errorf("%q", nodelog.Mask(strings.Join(got, " ")))
 	}
 	if got := values(t, b.Text, "p2p-auto-bp-peer"); !slices.Equal(got, []string{"proddddd,d.example:9876:blk"}) || !slices.ContainsFunc(b.Notes, func(n string) bool { return strings.Contains(n, "prodcccc") }) {
 		t.Errorf("%q, notes %q", got, b.Notes)
 	}
-	if strings.Contains(Mask(string(b.Text)), peerPriv) {
+	if strings.Contains(nodelog.Mask(string(b.Text)), peerPriv) {
 		t.Error("the key for peers is one for blocks, or is shown")
 	}
 }
@@ -250,7 +251,7 @@ func TestBuildTakesPublishedForms(t *testing.T) {
 		`peer-private-key = ["` + devPub + `","` + devPriv + `"]`, "signature-provider = PUB_BLS_x=KEY:PVT_BLS_y",
 	} {
 		if !strings.Contains(text, "\n"+want+"\n") {
-			t.Errorf("no line %s in\n%s", Mask(want), Mask(text))
+			t.Errorf("no line %s in\n%s", nodelog.Mask(want), nodelog.Mask(text))
 		}
 	}
 }

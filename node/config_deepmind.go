@@ -111,7 +111,7 @@ func isDeepMindOption(s Setting) bool {
 // TiersUp reports whether a program compiles contracts with EOS VM OC by default. Builds for other architectures have
 // no OC, and before Leap 5 the option is a switch that is off by default.
 func TiersUp(ctx context.Context, p Program) (bool, error) {
-	help, err := runWithFlag(ctx, p.Path, "--help", p.Env)
+	help, err := RunWithFlag(ctx, p.Path, "--help", p.Env)
 	return bytes.Contains(help, []byte("--"+tierUpOption+" arg")), err
 }
 

@@ -13,14 +13,14 @@ import (
 // The error means that the program gave no answer, so the caller must ask again. A program that is missing, or that
 // refuses both flags for its version, has answered: it is not a working Leap 5, and its start shows what is wrong.
 func DetectLeap5(ctx context.Context, p Program) (bool, error) {
-	out, err := runWithFlag(ctx, p.Path, "--full-version", p.Env)
-	if err != nil && !errors.Is(err, errNoAnswer) {
-		out, err = runWithFlag(ctx, p.Path, "--version", p.Env)
+	out, err := RunWithFlag(ctx, p.Path, "--full-version", p.Env)
+	if err != nil && !errors.Is(err, ErrNoAnswer) {
+		out, err = RunWithFlag(ctx, p.Path, "--version", p.Env)
 	}
-	if errors.Is(err, errNoAnswer) {
+	if errors.Is(err, ErrNoAnswer) {
 		return false, fmt.Errorf("cannot tell which version of nodeos this is: %w", err)
 	}
-	return isLeap5Version(out), nil
+	return IsLeap5Version(out), nil
 }
 
 // IsLeap5 reports whether a program is known to be Leap 5.0. On error it returns false, which is safe only for giving
@@ -30,8 +30,8 @@ func IsLeap5(ctx context.Context, p Program) bool {
 	return err == nil && leap5
 }
 
-// isLeap5Version reports whether what nodeos prints for its version is that of Leap 5.0.
-func isLeap5Version(version []byte) bool {
+// IsLeap5Version reports whether what nodeos prints for its version is that of Leap 5.0.
+func IsLeap5Version(version []byte) bool {
 	v, err := ParseVersion(string(version))
 	return err == nil && v.Major == 5 && v.Minor == 0
 }

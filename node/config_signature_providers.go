@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"roundtable/chain/k1"
+	"roundtable/node/nodelog"
 )
 
 // provider is a signature-provider: PUBLIC_KEY=KIND:DATA.
@@ -43,13 +44,13 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 			Hint: "use PUBLIC_KEY=KEY:... ; nodeos would log the whole value"}
 	case p.bls():
 		if p.kind != "KEY" {
-			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
+			return &ConfigError{Key: "signature-provider", Text: nodelog.Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
 		}
 		return nil
 	case gossipEnabled && p.kind == "KEY":
 		return s.checkPeerKey(p)
 	}
-	return &ConfigError{Key: "signature-provider", Text: fmt.Sprintf("%s=%s:*** would bypass the gate to sign blocks", Mask(p.public), Mask(p.kind)),
+	return &ConfigError{Key: "signature-provider", Text: fmt.Sprintf("%s=%s:*** would bypass the gate to sign blocks", nodelog.Mask(p.public), nodelog.Mask(p.kind)),
 		Hint: "put a producer's key into [signer]'s key file instead"}
 }
 
@@ -57,7 +58,7 @@ func (s Settings) checkProvider(value string, gossipEnabled bool) error {
 func (s Settings) checkPeerKey(p provider) error {
 	public, err := k1.ParsePublic(p.public)
 	if err != nil {
-		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is not a public key", Hint: "use EOS... or PUB_K1_..."}
+		return &ConfigError{Key: "signature-provider", Text: nodelog.Mask(p.public) + " is not a public key", Hint: "use EOS... or PUB_K1_..."}
 	}
 	if private, err := k1.ParsePrivate(p.data); err != nil || private.Public() != public {
 		return &ConfigError{Key: "signature-provider", Text: "the private key does not match " + p.public,

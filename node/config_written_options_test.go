@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"roundtable/internal/durable"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -33,7 +35,7 @@ func TestNodeTakesWrittenOptions(t *testing.T) {
 	}
 	r := newRig(t, "", func(c *Config) {
 		c.Path, c.ConfigDir, c.DataDir, c.Env, c.StartDown = bin, dir+"/config", dir+"/data", nil, true
-		c.Pipeline, c.Client = NewPipeline(PipelineConfig{}), must[*Client](t)(NewClient(ClientConfig{Addr: ours}))
+		c.Pipeline, c.Client = nodelog.NewPipeline(nodelog.PipelineConfig{}), must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: ours}))
 	})
 	defer r.cfg.Pipeline.Close()
 	defer r.cfg.Client.Close()

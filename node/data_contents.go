@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"roundtable/node/nodeapi"
 )
 
 // Contents describes the chain data in a data directory, based only on file names and headers; it does not prove that
@@ -101,7 +103,7 @@ func (l Layout) Holds() (Contents, error) {
 		path := filepath.Join(l.Snapshots, name)
 		if isUnfinishedSnapshot(name) {
 			c.Leftovers = append(c.Leftovers, path)
-		} else if id, num, ok := ParseSnapshotName(name); ok {
+		} else if id, num, ok := nodeapi.ParseSnapshotName(name); ok {
 			s := SnapshotFile{Path: path, ID: id, Num: num}
 			if info, err := os.Stat(path); err == nil {
 				s.Size = info.Size()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/internal/stuck"
+	"roundtable/node/nodelog"
 )
 
 // The file is empty while its holder rewrites it, and `kill 0` would signal the operator's own process group.
@@ -80,7 +81,7 @@ func TestTheStopLimitAppliesToAnOrphan(t *testing.T) {
 	t.Cleanup(func() { _ = orphan.Wait() })
 	must[int](t)(stdout.Read(make([]byte, 1))) // it now ignores SIGTERM
 
-	pipeline := NewPipeline(PipelineConfig{})
+	pipeline := nodelog.NewPipeline(nodelog.PipelineConfig{})
 	defer pipeline.Close()
 	s := must[*Supervisor](t)(New(Config{
 		ConfigDir: t.TempDir(), DataDir: t.TempDir(), Path: "nodeos", Pipeline: pipeline,

@@ -11,11 +11,13 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/notify"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 // MonitorConfig configures a Monitor.
 type MonitorConfig struct {
-	Client    *Client
+	Client    *nodeapi.Client
 	Watch     func() (Status, <-chan struct{}) // Supervisor.Watch; nil = the process is not watched
 	Producers []string                         // this member's producers, for View.Stalled
 
@@ -33,7 +35,7 @@ type MonitorConfig struct {
 
 	// OnBlock receives every block of the best chain from the node's API, in order, and repeats a block number if a
 	// fork switch replaced that block. It is called from one goroutine; a slow callback delays the next poll.
-	OnBlock func(BlockInfo)
+	OnBlock func(nodeapi.BlockInfo)
 
 	// ExpectHead is called before each get_info, and the function it returns receives the reported head. It may be nil.
 	ExpectHead func() func(chain.Block)
@@ -121,21 +123,21 @@ func (m *Monitor) Poke() {
 
 // Event receives the pipeline's events (PipelineConfig.OnEvent) without blocking. Events are only informational:
 // production and the lease rely on the API.
-func (m *Monitor) Event(e Event) {
+func (m *Monitor) Event(e nodelog.Event) {
 	switch e.Kind {
-	case EventProduced:
+	case nodelog.EventProduced:
 		m.update(func(v *View) {
 			v.LastProduced = e.Block
 			v.LastProducedAt = e.Time
 		})
 		m.pollHeadSoon()
-	case EventReceived:
+	case nodelog.EventReceived:
 		m.update(func(v *View) {
 			v.LastReceived = e.Block
 			v.LastReceivedAt = e.Time
 		})
 		m.pollHeadSoon()
-	case EventNotProducing:
+	case nodelog.EventNotProducing:
 		m.update(func(v *View) {
 			v.LastNotProducing = e.Reason
 			v.LastNotProducingAt = m.cfg.Now()
@@ -143,7 +145,7 @@ func (m *Monitor) Event(e Event) {
 		if pauseOf(e.Reason) != NoVotePause { // less than a slot remains to resume the node
 			m.Poke()
 		}
-	case EventPaused, EventResumed:
+	case nodelog.EventPaused, nodelog.EventResumed:
 		m.Poke()
 	}
 }
@@ -200,8 +202,8 @@ func equalViews(a, b *View) bool {
 	return sameCondition && sameChain && sameProduction
 }
 
-func equalSchedules(a, b Schedule) bool {
-	return a.Version == b.Version && slices.EqualFunc(a.Producers, b.Producers, func(p, q Producer) bool {
+func equalSchedules(a, b nodeapi.Schedule) bool {
+	return a.Version == b.Version && slices.EqualFunc(a.Producers, b.Producers, func(p, q nodeapi.Producer) bool {
 		return p.Name == q.Name && p.Threshold == q.Threshold && slices.Equal(p.Keys, q.Keys) && slices.Equal(p.Weights, q.Weights)
 	})
 }
@@ -216,7 +218,7 @@ func (m *Monitor) Run(ctx context.Context) {
 
 // runFast polls get_info and follows the chain.
 func (m *Monitor) runFast(ctx context.Context) {
-	f := &follower{get: m.blockInfo, report: func(BlockInfo) {}, maxGap: m.cfg.MaxGap, back: m.cfg.Back}
+	f := &follower{get: m.blockInfo, report: func(nodeapi.BlockInfo) {}, maxGap: m.cfg.MaxGap, back: m.cfg.Back}
 	if m.cfg.OnBlock != nil {
 		f.report = m.cfg.OnBlock
 	}
@@ -307,7 +309,7 @@ func (m *Monitor) pollChain(ctx context.Context, f *follower) {
 
 // blockInfo requests a block for the follower, and first updates the head if that is due. On a busy host, the look back
 // after a start takes seconds. A holder whose head stood still that long would seem cut off, and give up its lease.
-func (m *Monitor) blockInfo(ctx context.Context, num uint32) (BlockInfo, error) {
+func (m *Monitor) blockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	if time.Since(m.headPolledAt) >= m.cfg.Poll {
 		if up, _ := m.checkProcess(); up {
 			m.pollHead(ctx)
@@ -317,16 +319,16 @@ func (m *Monitor) blockInfo(ctx context.Context, num uint32) (BlockInfo, error) 
 }
 
 // pollHead updates the view from get_info. If the node does not answer, it is marked down, and ok is false.
-func (m *Monitor) pollHead(ctx context.Context) (info Info, ok bool) {
+func (m *Monitor) pollHead(ctx context.Context) (info nodeapi.Info, ok bool) {
 	reportHead := m.cfg.ExpectHead()
 	info, err := m.cfg.Client.Info(ctx)
 	m.headPolledAt = time.Now()
 	if ctx.Err() != nil {
-		return Info{}, false
+		return nodeapi.Info{}, false
 	}
 	if err != nil {
 		m.markDown(err)
-		return Info{}, false
+		return nodeapi.Info{}, false
 	}
 	reportHead(info.Head())
 	before, _ := m.View()
@@ -434,7 +436,7 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 			}
 		})
 	}
-	var all []Connection
+	var all []nodeapi.Connection
 	ok, stuck = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
 		all, err = m.cfg.Client.Connections(ctx)
 		return err
@@ -464,7 +466,7 @@ func (m *Monitor) pollSlow(ctx context.Context) bool {
 
 // pollRare requests schedule, finality and state size.
 func (m *Monitor) pollRare(ctx context.Context) {
-	var s Schedules
+	var s nodeapi.Schedules
 	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) (err error) {
 		s, err = m.cfg.Client.Schedule(ctx)
 		return err
@@ -482,7 +484,7 @@ func (m *Monitor) pollRare(ctx context.Context) {
 	if m.pollVotes(ctx) {
 		return
 	}
-	var d DBSize
+	var d nodeapi.DBSize
 	ok, _ = m.queryMainThread(ctx, func(ctx context.Context) (err error) {
 		d, err = m.cfg.Client.DBSize(ctx)
 		return err

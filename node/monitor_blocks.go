@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"errors"
+
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -13,8 +15,8 @@ const (
 // follower reports each block of the best chain in order, and repeats a block number if a fork switch replaced that
 // block. It is not safe for concurrent use.
 type follower struct {
-	get     func(ctx context.Context, num uint32) (BlockInfo, error)
-	report  func(BlockInfo)
+	get     func(ctx context.Context, num uint32) (nodeapi.BlockInfo, error)
+	report  func(nodeapi.BlockInfo)
 	maxGap  uint32
 	back    uint32 // blocks to report before the first head
 	tip     uint32 // highest block number whose entry in seen is known to be on the best chain
@@ -24,7 +26,7 @@ type follower struct {
 
 // follow reports blocks up to the head. It returns after at most maxBlocksPerCall blocks or at the first error, and the
 // next call continues from there. The first call also reports all f.back blocks before the initial head.
-func (f *follower) follow(ctx context.Context, head Info) error {
+func (f *follower) follow(ctx context.Context, head nodeapi.Info) error {
 	if f.seen == nil {
 		f.seen = map[uint32]string{}
 	}
@@ -51,7 +53,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 			return nil
 		}
 		b, err := f.get(ctx, f.tip+1)
-		if errors.Is(err, ErrUnknownBlock) && f.tip < head.LIBNum && len(f.seen) > 0 {
+		if errors.Is(err, nodeapi.ErrUnknownBlock) && f.tip < head.LIBNum && len(f.seen) > 0 {
 			// The block is irreversible, so it will never appear: the block log is disabled or pruned.
 			next := min(max(head.Earliest, f.tip+2), head.HeadNum)
 			f.skipped += uint64(next - 1 - f.tip)
@@ -59,7 +61,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 			clear(f.seen)
 			continue
 		}
-		if errors.Is(err, ErrUnknownBlock) {
+		if errors.Is(err, nodeapi.ErrUnknownBlock) {
 			if len(f.seen) == 0 {
 				f.tip = head.HeadNum - 1 // a node started from a chain snapshot has no earlier blocks
 			}

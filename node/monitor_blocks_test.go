@@ -9,11 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
 )
 
 // fakeChain is a node's best chain, which may switch forks and become shorter.
 type fakeChain struct {
-	blocks []BlockInfo // the block at index i has number i+1
+	blocks []nodeapi.BlockInfo // the block at index i has number i+1
 	next   int
 }
 
@@ -23,20 +24,20 @@ func (c *fakeChain) grow() {
 		prev = c.blocks[n-2].ID
 	}
 	c.next++
-	c.blocks = append(c.blocks, BlockInfo{Num: n, ID: fmt.Sprintf("%08x-%d", n, c.next), Previous: prev, Producer: "eosio",
-		Time: Time{time.UnixMilli(chain.Slot(c.next + 1000).UnixMilli())}})
+	c.blocks = append(c.blocks, nodeapi.BlockInfo{Num: n, ID: fmt.Sprintf("%08x-%d", n, c.next), Previous: prev, Producer: "eosio",
+		Time: nodeapi.Time{time.UnixMilli(chain.Slot(c.next + 1000).UnixMilli())}})
 }
 
-func (c *fakeChain) get(_ context.Context, num uint32) (BlockInfo, error) {
+func (c *fakeChain) get(_ context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	if num == 0 || int(num) > len(c.blocks) {
-		return BlockInfo{}, &APIError{Name: "unknown_block_exception"}
+		return nodeapi.BlockInfo{}, &nodeapi.APIError{Name: "unknown_block_exception"}
 	}
 	return c.blocks[num-1], nil
 }
 
-func (c *fakeChain) info() Info {
+func (c *fakeChain) info() nodeapi.Info {
 	b := c.blocks[len(c.blocks)-1]
-	return Info{HeadNum: b.Num, HeadID: b.ID, HeadTime: b.Time}
+	return nodeapi.Info{HeadNum: b.Num, HeadID: b.ID, HeadTime: b.Time}
 }
 
 // TestFollowerReportsTheBestChain: after enough polls the last report for each number since the first is the block on the chain, and no block
@@ -49,7 +50,7 @@ func TestFollowerReportsTheBestChain(t *testing.T) {
 		}
 		first := len(c.blocks)
 		last := map[uint32]string{}
-		f := &follower{get: c.get, maxGap: 240, report: func(info BlockInfo) {
+		f := &follower{get: c.get, maxGap: 240, report: func(info nodeapi.BlockInfo) {
 			b, producer := info.Block(), info.Producer
 			if last[b.Num] == b.ID || producer != "eosio" || b.Slot == 0 {
 				t.Fatalf("%+v again, or incomplete", b)
@@ -87,7 +88,7 @@ func TestFollowerSkipsLongGaps(t *testing.T) {
 	c := &fakeChain{}
 	c.grow()
 	n := 0
-	f := &follower{get: c.get, maxGap: 100, report: func(BlockInfo) { n++ }}
+	f := &follower{get: c.get, maxGap: 100, report: func(nodeapi.BlockInfo) { n++ }}
 	if err := f.follow(t.Context(), c.info()); err != nil || n != 1 {
 		t.Fatal(n, err)
 	}
@@ -158,8 +159,8 @@ func TestFollowerLooksBack(t *testing.T) {
 				all.grow()
 			}
 			var got []uint32
-			f := &follower{maxGap: 240, back: c.back, report: func(b BlockInfo) { got = append(got, b.Num) }}
-			f.get = func(ctx context.Context, num uint32) (BlockInfo, error) {
+			f := &follower{maxGap: 240, back: c.back, report: func(b nodeapi.BlockInfo) { got = append(got, b.Num) }}
+			f.get = func(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 				if num <= c.lacks {
 					num = 0
 				}
@@ -181,15 +182,15 @@ func TestFollowerLooksBack(t *testing.T) {
 
 func TestFollowerSkipsBlocksThatAreGone(t *testing.T) {
 	c, newest := &fakeChain{}, uint32(0)
-	info := func() Info { // of a node without a block log
+	info := func() nodeapi.Info { // of a node without a block log
 		i := c.info()
 		i.LIBNum, i.Earliest = i.HeadNum-2, i.HeadNum-1
 		return i
 	}
-	f := &follower{maxGap: 264, report: func(b BlockInfo) { newest = b.Num }}
-	f.get = func(ctx context.Context, num uint32) (BlockInfo, error) {
+	f := &follower{maxGap: 264, report: func(b nodeapi.BlockInfo) { newest = b.Num }}
+	f.get = func(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 		if num < info().Earliest {
-			return BlockInfo{}, ErrUnknownBlock
+			return nodeapi.BlockInfo{}, nodeapi.ErrUnknownBlock
 		}
 		return c.get(ctx, num)
 	}

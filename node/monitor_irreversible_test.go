@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
 )
 
 func TestAnIrreversibleNodeIsMeasuredByItsNewestBlock(t *testing.T) {
@@ -33,7 +34,7 @@ func TestAnIrreversibleNodeIsMeasuredByItsNewestBlock(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	client, err := NewClient(ClientConfig{Addr: server.Listener.Addr().String()})
+	client, err := nodeapi.New(nodeapi.Config{Addr: server.Listener.Addr().String()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
 )
 
 // TestSyncing varies the head's age on arrival and the time since then.
@@ -30,7 +31,7 @@ func TestSyncing(t *testing.T) {
 	} {
 		v := &View{Head: chain.Block{Num: 9, Slot: head}, HeadAt: at.Add(c.late)}
 		for _, name := range c.schedule {
-			v.Schedule.Producers = append(v.Schedule.Producers, Producer{Name: name})
+			v.Schedule.Producers = append(v.Schedule.Producers, nodeapi.Producer{Name: name})
 		}
 		if got := v.syncing([]string{"bp"}, v.HeadAt.Add(c.ago)); got != c.want {
 			t.Errorf("%s: %v", c.name, got)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -53,7 +55,7 @@ func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.dead {
 		panic(http.ErrAbortHandler)
 	}
-	block := func(b BlockInfo) (id, at string) { return b.ID, b.Time.UTC().Format("2006-01-02T15:04:05.000") }
+	block := func(b nodeapi.BlockInfo) (id, at string) { return b.ID, b.Time.UTC().Format("2006-01-02T15:04:05.000") }
 	switch r.URL.Path {
 	case "/v1/chain/get_info":
 		b := a.chain.blocks[len(a.chain.blocks)-1]
@@ -102,10 +104,10 @@ func newBench(t *testing.T, change func(*MonitorConfig)) *bench {
 		api.chain.grow()
 	}
 	srv := httptest.NewServer(api)
-	c := must[*Client](t)(NewClient(ClientConfig{Addr: strings.TrimPrefix(srv.URL, "http://")}))
+	c := must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(srv.URL, "http://")}))
 	b := &bench{t: t, api: api, blocks: make(chan chain.Block, 1000)}
 	cfg := MonitorConfig{Client: c, Producers: []string{"eosio"}, Poll: 5 * time.Millisecond, Slow: 20 * time.Millisecond, Rare: 40 * time.Millisecond,
-		OnBlock: func(blk BlockInfo) { b.blocks <- blk.Block() }}
+		OnBlock: func(blk nodeapi.BlockInfo) { b.blocks <- blk.Block() }}
 	if change != nil {
 		change(&cfg)
 	}
@@ -139,7 +141,7 @@ func TestTheHeadAdvancesDuringASlowLookBack(t *testing.T) {
 	b := newBench(t, func(c *MonitorConfig) {
 		c.Poll = pollInterval
 		c.Back = 2
-		c.OnBlock = func(block BlockInfo) {
+		c.OnBlock = func(block nodeapi.BlockInfo) {
 			reported <- block.Num
 			<-proceed
 			time.Sleep(pollInterval)
@@ -186,10 +188,10 @@ func TestMonitorView(t *testing.T) {
 	if blk := <-b.blocks; blk.Num != 7 || !strings.HasSuffix(blk.ID, "-9") {
 		t.Error(blk)
 	}
-	b.Event(Event{Kind: EventProduced, Block: chain.Block{Num: 7}})
-	b.Event(Event{Kind: EventReceived, Block: chain.Block{Num: 6}})
-	b.Event(Event{Kind: EventNotProducing, Reason: "because"})
-	b.Event(Event{Kind: EventPaused})
+	b.Event(nodelog.Event{Kind: nodelog.EventProduced, Block: chain.Block{Num: 7}})
+	b.Event(nodelog.Event{Kind: nodelog.EventReceived, Block: chain.Block{Num: 6}})
+	b.Event(nodelog.Event{Kind: nodelog.EventNotProducing, Reason: "because"})
+	b.Event(nodelog.Event{Kind: nodelog.EventPaused})
 	v, _ = b.View()
 	if v.LastProduced.Num != 7 || v.LastReceived.Num != 6 || v.LastNotProducing != "because" {
 		t.Errorf("%+v", *v)
@@ -208,7 +210,7 @@ func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
 	begun := time.Now()
 	// An event within a fifth of Poll after the last poll is ignored.
 	kit.AwaitEqual(t, time.Minute, "the head", func() uint32 {
-		b.Event(Event{Kind: EventReceived, Block: chain.Block{Num: 4}})
+		b.Event(nodelog.Event{Kind: nodelog.EventReceived, Block: chain.Block{Num: 4}})
 		v, _ := b.View()
 		return v.Head.Num
 	}, 4)
@@ -221,7 +223,7 @@ func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
 func TestMonitorTurnsOnlyForMoreThanABlock(t *testing.T) {
 	b := newBench(t, nil)
 	b.until("all known", func(v *View) bool {
-		return v.Healthy && v.PausedKnown && v.PeersKnown && v.ScheduleKnown && v.DB != DBSize{}
+		return v.Healthy && v.PausedKnown && v.PeersKnown && v.ScheduleKnown && v.DB != nodeapi.DBSize{}
 	})
 	turned := b.Turned()
 	b.api.set(func() { b.api.chain.grow() })
@@ -337,7 +339,7 @@ func TestOutdatedSchedule(t *testing.T) {
 		{"two of them", 22, "b", true},
 		{"the chain has stood for long, or is synced", 10, "b", false},
 	} {
-		v := &View{Schedule: Schedule{Producers: []Producer{{Name: "a"}, {Name: "b"}}}, Head: chain.Block{Slot: c.head}, HeadProducer: c.producer}
+		v := &View{Schedule: nodeapi.Schedule{Producers: []nodeapi.Producer{{Name: "a"}, {Name: "b"}}}, Head: chain.Block{Slot: c.head}, HeadProducer: c.producer}
 		if got := v.scheduleOutdated(time.UnixMilli(now.UnixMilli() + 100)); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
 )
 
 // View is the state of the chain as seen by the local node. It is immutable once published.
@@ -39,11 +40,11 @@ type View struct {
 	PeerAddresses []string
 	PeerHead      uint32 // highest head that a connected peer reported in its handshake; not verified
 	ScheduleKnown bool
-	Schedule      Schedule // active
-	Pending       Schedule // has no producers if no schedule is pending
-	Savanna       bool     // instant finality is active
-	Votes         Votes    // zero without Savanna
-	DB            DBSize   // zero without db_size_api_plugin
+	Schedule      nodeapi.Schedule // active
+	Pending       nodeapi.Schedule // has no producers if no schedule is pending
+	Savanna       bool             // instant finality is active
+	Votes         Votes            // zero without Savanna
+	DB            nodeapi.DBSize   // zero without db_size_api_plugin
 
 	// Voters maps each public BLS key in the active and pending finalizer policies to the slot of the newest block it
 	// voted for, or 0. It is empty without Savanna, and nil unless the node is running and answered the last poll.
@@ -77,7 +78,7 @@ func (v *View) withoutBlockFields() *View {
 	s.Votes.Own = 0
 	s.Votes.Others = 0
 	s.Voters = nil
-	s.DB = DBSize{}
+	s.DB = nodeapi.DBSize{}
 	s.PeerHead = 0
 	s.LIBSlot = 0
 	s.Earliest = 0

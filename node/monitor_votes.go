@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
 )
 
 // Votes shows how our finalizer and the others vote, according to the quorum certificates in the local node's chain.
@@ -23,7 +24,7 @@ type Votes struct {
 // votesOf summarizes the votes. It tracks the producer named by account or, if that is "", our first producer that is a
 // finalizer. Our other producers count as neither Own nor Others, since their votes do not prove that the node is
 // connected to the rest of the network.
-func votesOf(f Finalizers, ours []string, account string) Votes {
+func votesOf(f nodeapi.Finalizers, ours []string, account string) Votes {
 	for _, name := range ours {
 		if account == "" && cmp.Or(finalizerKey(f.Active, name), finalizerKey(f.Pending, name)) != "" {
 			account = name
@@ -48,9 +49,9 @@ func votesOf(f Finalizers, ours []string, account string) Votes {
 }
 
 // votersOf computes View.Voters.
-func votersOf(f Finalizers) map[string]chain.Slot {
+func votersOf(f nodeapi.Finalizers) map[string]chain.Slot {
 	voters := map[string]chain.Slot{}
-	for _, p := range []*FinalizerPolicy{f.Active, f.Pending} {
+	for _, p := range []*nodeapi.FinalizerPolicy{f.Active, f.Pending} {
 		if p != nil {
 			for _, x := range p.Finalizers {
 				voters[x.PublicKey] = 0
@@ -66,7 +67,7 @@ func votersOf(f Finalizers) map[string]chain.Slot {
 }
 
 // finalizerKey returns the named finalizer's key, or "" if the policy is nil or lacks it.
-func finalizerKey(p *FinalizerPolicy, name string) string {
+func finalizerKey(p *nodeapi.FinalizerPolicy, name string) string {
 	if p != nil {
 		for _, x := range p.Finalizers {
 			if x.Description == name {
@@ -78,7 +79,7 @@ func finalizerKey(p *FinalizerPolicy, name string) string {
 }
 
 // hasOtherFinalizers reports whether the policy, which may be nil, has a finalizer that is not ours.
-func hasOtherFinalizers(p *FinalizerPolicy, ours []string) bool {
+func hasOtherFinalizers(p *nodeapi.FinalizerPolicy, ours []string) bool {
 	if p != nil {
 		for _, x := range p.Finalizers {
 			if !slices.Contains(ours, x.Description) {
@@ -118,7 +119,7 @@ func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 
 // pollVotes requests the finalizers' votes, and reports whether that timed out. On error the voters become unknown.
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
-	var f Finalizers
+	var f nodeapi.Finalizers
 	var err error
 	ok, stuck := m.queryMainThread(ctx, func(ctx context.Context) error {
 		f, err = m.cfg.Client.FinalizerInfo(ctx)
@@ -129,7 +130,7 @@ func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 			v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer)
 		}
 		v.Voters = nil
-		if v.Running && (ok || (errors.Is(err, ErrUnknownEndpoint) && !v.Savanna)) { // Leap has no such endpoint
+		if v.Running && (ok || (errors.Is(err, nodeapi.ErrUnknownEndpoint) && !v.Savanna)) { // Leap has no such endpoint
 			v.Voters = votersOf(f)
 		}
 	})

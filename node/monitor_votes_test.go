@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"roundtable/chain"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 // TestRefusals parses every reason that nodeos logs for not producing.
@@ -32,8 +34,8 @@ func TestRefusals(t *testing.T) {
 		{`"eosio" signed a block at the next block time or later (2026-12-20T15:53:53.000) than the pending block time (2026-12-20T15:53:52.500)`,
 			`"eosio" signed a block at the next block time or later (2026-12-20T15:53:53.000) than the pending block time (2026-12-20T15:53:52.500)`, 0, NoVotePause},
 	} {
-		e, ok := ParseEvent("Not producing block because " + c.message)
-		if !ok || e.Kind != EventNotProducing || e.Reason != c.reason || e.Block.Slot != c.slot {
+		e, ok := nodelog.ParseEvent("Not producing block because " + c.message)
+		if !ok || e.Kind != nodelog.EventNotProducing || e.Reason != c.reason || e.Block.Slot != c.slot {
 			t.Errorf("%s: %v %+v", c.message, ok, e)
 		}
 		if got := pauseOf(e.Reason); got != c.pause {
@@ -44,7 +46,7 @@ func TestRefusals(t *testing.T) {
 
 func TestVotesOf(t *testing.T) {
 	read := func(text string) Votes {
-		var f Finalizers
+		var f nodeapi.Finalizers
 		if err := json.Unmarshal([]byte(text), &f); err != nil {
 			t.Fatal(err)
 		}
@@ -75,7 +77,7 @@ func TestVotesOf(t *testing.T) {
 
 func TestVotersOf(t *testing.T) {
 	const at = "2026-12-20T15:53:44.500"
-	var f Finalizers
+	var f nodeapi.Finalizers
 	if err := json.Unmarshal([]byte(`{"active_finalizer_policy":{"finalizers":[{"public_key":"voted"},{"public_key":"silent"}]},
 		"pending_finalizer_policy":{"finalizers":[{"public_key":"voted"},{"public_key":"next"}]},"last_tracked_votes":[
 		{"public_key":"voted","voted_for_block_timestamp":"`+at+`"},
@@ -90,7 +92,7 @@ func TestVotersOf(t *testing.T) {
 
 func TestVotesOfTwoAccounts(t *testing.T) {
 	const early, late = "2026-12-20T15:53:44.500", "2026-12-20T15:53:53.000"
-	var f Finalizers
+	var f nodeapi.Finalizers
 	if err := json.Unmarshal([]byte(`{"active_finalizer_policy":{"finalizers":[
 		{"description":"one","public_key":"PUB_BLS_1"},{"description":"two","public_key":"PUB_BLS_2"}]},"last_tracked_votes":[
 		{"description":"one","voted_for_block_timestamp":"`+early+`"},

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/node/nodelog"
 )
 
 // helper is the main program of the test binary when it runs as another process: a fake nodeos, or a manager with one.
@@ -221,7 +223,7 @@ func fakeSidecar() int {
 func fakeManager() int {
 	dir := os.Getenv("NODE_TEST_DIR")
 	s, err := New(Config{Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos"), ConfigDir: dir + "/config", DataDir: dir + "/data",
-		Pipeline: NewPipeline(PipelineConfig{}), Ready: func(context.Context) error { return nil }})
+		Pipeline: nodelog.NewPipeline(nodelog.PipelineConfig{}), Ready: func(context.Context) error { return nil }})
 	if err != nil {
 		fmt.Println(err)
 		return 1

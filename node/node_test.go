@@ -10,6 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"roundtable/chain"
+	"roundtable/node/nodelog"
 )
 
 // TestMain also runs the helper processes: a fake nodeos and a manager (node_helpers_test.go).
@@ -35,7 +36,7 @@ func must[T any](t testing.TB) func(v T, err error) T {
 
 func slotOf(t testing.TB, s string) chain.Slot {
 	t.Helper()
-	return chain.SlotAt(must[time.Time](t)(time.Parse(timeLayout, s)).UnixMilli())
+	return chain.SlotAt(must[time.Time](t)(time.Parse(nodelog.TimeLayout, s)).UnixMilli())
 }
 
 func wrapperScript(t *testing.T, body string) string {

@@ -25,7 +25,7 @@ type Kept struct {
 
 // adopt takes over an earlier manager's node as is, even if a restart would configure it differently [L10].
 func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) runningNode {
-	r := runningNode{nodeProcess: kept, args: kept.Node.Args[1:]}
+	r := runningNode{Process: kept, args: kept.Node.Args[1:]}
 	s.set(func(st *Status) {
 		st.PID, st.StartedAt = kept.PID(), s.cfg.Now().Add(-time.Since(kept.Node.Started))
 		st.Replaying = nodeargs.Parse(r.args).Has(replayOption)

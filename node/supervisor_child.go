@@ -9,8 +9,8 @@ import (
 	"roundtable/node/keeper"
 )
 
-// nodeProcess is a nodeos that this process or its keeper has started.
-type nodeProcess interface {
+// Process is a nodeos that this process or its keeper has started.
+type Process interface {
 	PID() int
 	Done() <-chan struct{}
 	Exit() (code int, signal syscall.Signal)
@@ -18,15 +18,15 @@ type nodeProcess interface {
 	Kill()
 }
 
-// startNode starts nodeos. If its parent process dies, nodeos saves its state and exits [L10]. A temporary Trial node
+// startNode starts nodeos. If its parent process dies, nodeos saves its state and exits [L10]. The node of a trial
 // is killed instead.
-func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
+func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (Process, error) {
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
-	if s.cfg.execute != nil {
-		return s.cfg.execute(cmd)
+	if s.cfg.Execute != nil {
+		return s.cfg.Execute(cmd)
 	}
-	return child.StartExplained(cmd, func() (nodeProcess, error) {
+	return child.StartExplained(cmd, func() (Process, error) {
 		switch {
 		case cmd.Err != nil:
 			return nil, cmd.Err

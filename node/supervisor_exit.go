@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"roundtable/node/nodelog"
 )
 
 // Cause is the reason why a nodeos exited.
@@ -271,7 +273,7 @@ var (
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
 
 // ExitCause returns why a process that no Supervisor watched has exited, given its output.
-func ExitCause(p nodeProcess, lines []string) Cause {
+func ExitCause(p Process, lines []string) Cause {
 	code, signal := decodeShellExit(p.Exit())
 	cause, _, _ := classify(code, signal, lines)
 	return cause
@@ -310,7 +312,7 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	case code == 254 && slices.ContainsFunc(lines, forkDBErrorRE.MatchString):
 		cause, detail = CauseReplayRequired, "fork_db.dat: "+lastError(lines)
 	default:
-		cause, detail = CauseUnknown, finalErrorLine(lines)
+		cause, detail = CauseUnknown, FinalErrorLine(lines)
 	}
 	for _, m := range exitPatterns {
 		if m.code != code {
@@ -354,26 +356,26 @@ func loaderError(code int, lines []string) (detail string, failed bool) {
 }
 
 func isLogLine(line string) bool {
-	_, logged := ParseLogLine(line)
+	_, logged := nodelog.Parse(line)
 	return logged
 }
 
 // isRoutineException reports whether a line mentions an exception below the level of a warning, or is about a
 // peer's unlinkable block.
 func isRoutineException(line string) bool {
-	l, logged := ParseLogLine(line)
+	l, logged := nodelog.Parse(line)
 	if !logged || !strings.Contains(l.Message, "_exception") {
 		return false
 	}
 	return l.Level < slog.LevelWarn || strings.HasPrefix(l.Message, "unlinkable_block_exception")
 }
 
-// finalErrorLine returns lastError or, failing that, the last line if it comes from the loader or a wrapper.
-func finalErrorLine(lines []string) string {
+// FinalErrorLine returns lastError or, failing that, the last line if it comes from the loader or a wrapper.
+func FinalErrorLine(lines []string) string {
 	if text := lastError(lines); text != "" || len(lines) == 0 {
 		return text
 	}
-	if _, logged := ParseLogLine(lines[len(lines)-1]); logged {
+	if _, logged := nodelog.Parse(lines[len(lines)-1]); logged {
 		return ""
 	}
 	return lines[len(lines)-1]
@@ -386,7 +388,7 @@ func lastError(lines []string) string {
 		if what, ok := strings.CutPrefix(lines[i], "std::exception::what: "); ok {
 			return what
 		}
-		l, ok := ParseLogLine(lines[i])
+		l, ok := nodelog.Parse(lines[i])
 		if !ok || l.Level < 8 {
 			continue
 		}
@@ -401,7 +403,7 @@ func lastError(lines []string) string {
 // block_log_exception: Block log exception". The following lines are more specific: each function that the exception
 // passed through adds a message, indented context and a source location.
 func errorMessageAt(lines []string, i int) string {
-	l, ok := ParseLogLine(lines[i])
+	l, ok := nodelog.Parse(lines[i])
 	if !ok {
 		return strings.TrimSuffix(strings.TrimPrefix(lines[i], "rethrow "), ": ")
 	}
@@ -409,7 +411,7 @@ func errorMessageAt(lines []string, i int) string {
 		return withoutSource(l.Message)
 	}
 	for _, line := range lines[i+1:] {
-		if _, next := ParseLogLine(line); next || line == "" {
+		if _, next := nodelog.Parse(line); next || line == "" {
 			break
 		}
 		line = strings.TrimPrefix(line, "rethrow")

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"roundtable/node/nodelog"
 )
 
 // TestExitCausesOfRecordedRuns classifies the exit codes and last lines of real nodeos runs.
@@ -84,7 +86,7 @@ func TestExitCausesOfRecordedRuns(t *testing.T) {
 			if code < 0 {
 				sig, code = syscall.Signal(-code), -1
 			}
-			p := NewPipeline(PipelineConfig{})
+			p := nodelog.NewPipeline(nodelog.PipelineConfig{})
 			defer p.Close()
 			if err := p.Read("stderr", strings.NewReader(rest)); err != nil {
 				t.Fatal(err)

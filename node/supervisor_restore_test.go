@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/internal/durable"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 )
 
@@ -25,7 +26,7 @@ func simRig(t *testing.T, c *SimChain, peer string, change func(*Config)) *rig {
 	if err := durable.Write(dir+"/config/config.ini", must[Built](t)(Build(s)).Text); err != nil {
 		t.Fatal(err)
 	}
-	client := must[*Client](t)(NewClient(ClientConfig{Addr: http}))
+	client := must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: http}))
 	t.Cleanup(client.Close)
 	return newRig(t, "", func(cfg *Config) {
 		cfg.Path, cfg.Env, cfg.ConfigDir, cfg.DataDir, cfg.Client, cfg.StartDown = c.bin, nil, dir+"/config", dir+"/data", client, true
@@ -39,7 +40,7 @@ func simRig(t *testing.T, c *SimChain, peer string, change func(*Config)) *rig {
 func TestRestoredNode(t *testing.T) {
 	c := NewSimChain(t, buildSim(t))
 	c.Past(4)
-	snap := must[Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
+	snap := must[nodeapi.Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
 	if have := must[Contents](t)(Holds(c.Dir + "/data")); len(have.Snapshots) != 1 || have.Snapshots[0].Path != snap.Path || have.Snapshots[0].Num != snap.HeadNum {
 		t.Errorf("%+v %+v", snap, have)
 	}
@@ -130,7 +131,7 @@ func TestRestoredNode(t *testing.T) {
 func TestKilledBeforeItWasUp(t *testing.T) {
 	c := NewSimChain(t, buildSim(t))
 	c.Past(4)
-	snap := must[Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
+	snap := must[nodeapi.Snapshot](t)(c.Client.CreateSnapshot(t.Context()))
 	info := c.Past(snap.HeadNum)
 	c.End(syscall.SIGTERM)
 
@@ -177,7 +178,7 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 	if err := r.Start(t.Context(), "--snapshot", snap.Path); err != nil {
 		t.Fatal(err)
 	}
-	if got := must[Info](t)(r.cfg.Client.Info(t.Context())); got.ChainID != info.ChainID || got.HeadNum != snap.HeadNum {
+	if got := must[nodeapi.Info](t)(r.cfg.Client.Info(t.Context())); got.ChainID != info.ChainID || got.HeadNum != snap.HeadNum {
 		t.Error(got)
 	}
 }
@@ -245,7 +246,7 @@ func TestSnapshotOfAStandingChain(t *testing.T) {
 	if err := r.Start(t.Context(), "--snapshot", have.Snapshots[0].Path); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.cfg.Client.CreateSnapshot(t.Context()); !errors.Is(err, ErrSnapshotExists) {
+	if _, err := r.cfg.Client.CreateSnapshot(t.Context()); !errors.Is(err, nodeapi.ErrSnapshotExists) {
 		t.Error(err)
 	}
 }

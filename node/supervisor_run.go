@@ -17,7 +17,7 @@ import (
 
 // runningNode is a nodeos that was just started or adopted.
 type runningNode struct {
-	nodeProcess
+	Process
 	args     []string
 	drained  chan struct{} // closed when everything it wrote to our pipes has been read
 	mustStop bool          // it was adopted only to be stopped
@@ -40,7 +40,7 @@ func (s *Supervisor) launch(ctx context.Context, o order, p plan) (runningNode, 
 	}
 	s.log.Info("node started, paused", "pid", c.PID(), "start", s.Status().Starts, "program", s.program.Path,
 		"tag", s.program.Tag, "extra", strings.Join(p.args, " "))
-	return runningNode{nodeProcess: c, args: s.args(p), drained: drained}, nil
+	return runningNode{Process: c, args: s.args(p), drained: drained}, nil
 }
 
 // run supervises one nodeos process until it has exited, or is left to the keeper.
@@ -53,7 +53,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if err != nil {
 		return s.publishExit(s.failedStart(ctx, err))
 	}
-	c.nodeProcess = BypassWrapper(c.nodeProcess)
+	c.Process = BypassWrapper(c.Process)
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -67,8 +68,8 @@ func newSidecarRig(t *testing.T, change func(*Config), modes ...string) *sidecar
 	r.rig = newRig(t, "ok", func(c *Config) {
 		c.StartDown = true
 		c.Program = func(context.Context) (Program, error) { return *r.program.Load(), nil }
-		c.Pipeline = NewPipeline(PipelineConfig{Sidecar: revealingLog(r.log), OnEvent: func(e Event) {
-			if e.Kind == EventProduced {
+		c.Pipeline = nodelog.NewPipeline(nodelog.PipelineConfig{Sidecar: revealingLog(r.log), OnEvent: func(e nodelog.Event) {
+			if e.Kind == nodelog.EventProduced {
 				r.events.Add(1)
 			}
 		}})
@@ -228,7 +229,7 @@ func TestTuneTheBudget(t *testing.T) {
 
 func TestASidecarsOutputIsPrivate(t *testing.T) {
 	var log logText
-	p := NewPipeline(PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	p := nodelog.NewPipeline(nodelog.PipelineConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
 	defer p.Close()
 	p.SidecarLine("x", []byte("upload --login correct-horse\n"))
 	kit.AwaitTrue(t, 10*time.Second, "the sidecar's line", func() bool { return strings.Contains(log.String(), "sidecar x") })

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 )
 
@@ -19,7 +20,7 @@ type SimChain struct {
 	Dir     string // its data is in Dir/data
 	genesis string
 	http    string
-	Client  *Client
+	Client  *nodeapi.Client
 	cmd     *exec.Cmd
 }
 
@@ -27,7 +28,7 @@ type SimChain struct {
 func NewSimChain(t *testing.T, bin string, more ...string) *SimChain {
 	t.Helper()
 	c := &SimChain{t: t, bin: bin, Dir: t.TempDir(), genesis: newGenesis(t), http: kit.LoopbackAddress(t)}
-	c.Client = must[*Client](t)(NewClient(ClientConfig{Addr: c.http}))
+	c.Client = must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: c.http}))
 	t.Cleanup(func() { c.End(syscall.SIGKILL); c.Client.Close() })
 	c.start(append([]string{"--genesis-json", c.genesis}, more...)...)
 	return c
@@ -44,7 +45,7 @@ func (c *SimChain) start(more ...string) {
 }
 
 // Past waits for a head above a height.
-func (c *SimChain) Past(num uint32) (info Info) {
+func (c *SimChain) Past(num uint32) (info nodeapi.Info) {
 	c.t.Helper()
 	kit.AwaitTrue(c.t, 30*time.Second, fmt.Sprint("a block after ", num), func() bool {
 		var err error

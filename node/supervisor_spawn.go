@@ -15,7 +15,7 @@ import (
 )
 
 // spawn prepares the configuration and the data, and starts nodeos. drained is closed once its output has been read.
-func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained chan struct{}, err error) {
+func (s *Supervisor) spawn(ctx context.Context, p plan) (c Process, drained chan struct{}, err error) {
 	setup, err := s.prepare(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -102,7 +102,7 @@ func (s *Supervisor) args(p plan) []string {
 }
 
 // startWithPipes starts cmd, and passes its stderr to the pipeline. Its stdout too, unless Config.Stdout is set.
-func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c nodeProcess, drained chan struct{}, err error) {
+func (s *Supervisor) startWithPipes(cmd *exec.Cmd, setup string) (c Process, drained chan struct{}, err error) {
 	var ours, theirs []*os.File // the read ends, and the ends for the child
 	defer func() {
 		closePipes(theirs)

@@ -13,6 +13,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/durable"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -64,23 +66,23 @@ func TestWithSimnodeos(t *testing.T) {
 	}
 
 	var mu sync.Mutex
-	seen := map[EventKind]int{}
+	seen := map[nodelog.EventKind]int{}
 	produced := map[uint32]string{}
 	foreign := 0 // lines on stdout that are not producer_plugin's
 	var m *Monitor
 	r := newRig(t, "", func(c *Config) {
 		c.Path, c.ConfigDir, c.DataDir, c.Env = bin, dir+"/config", dir+"/data", nil
 		c.StartDown = true
-		c.Pipeline = NewPipeline(PipelineConfig{OnEvent: func(e Event) {
+		c.Pipeline = nodelog.NewPipeline(nodelog.PipelineConfig{OnEvent: func(e nodelog.Event) {
 			mu.Lock()
 			defer mu.Unlock()
 			seen[e.Kind]++
-			if e.Kind == EventProduced {
+			if e.Kind == nodelog.EventProduced {
 				produced[e.Block.Num] = e.Block.ID
 			}
 			m.Event(e)
 		}})
-		c.Client = must[*Client](t)(NewClient(ClientConfig{Addr: http}))
+		c.Client = must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: http}))
 		c.Stdout = func() (*os.File, error) {
 			rd, wr, err := os.Pipe()
 			if err != nil {
@@ -93,7 +95,7 @@ func TestWithSimnodeos(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				for line := range strings.SplitSeq(strings.TrimSpace(all.String()), "\n") {
-					if l, ok := ParseLogLine(line); ok && l.File != "producer_plugin.cpp" {
+					if l, ok := nodelog.Parse(line); ok && l.File != "producer_plugin.cpp" {
 						foreign++
 					}
 				}
@@ -107,7 +109,7 @@ func TestWithSimnodeos(t *testing.T) {
 	client := r.cfg.Client
 	blocks := make(chan chain.Block, 1000)
 	b := &bench{t: t, Monitor: NewMonitor(MonitorConfig{Client: client, Watch: r.Watch, Producers: []string{"eosio"}, Poll: 50 * time.Millisecond,
-		Slow: 200 * time.Millisecond, OnBlock: func(blk BlockInfo) { blocks <- blk.Block() }})}
+		Slow: 200 * time.Millisecond, OnBlock: func(blk nodeapi.BlockInfo) { blocks <- blk.Block() }})}
 	m = b.Monitor
 	go b.Run(t.Context())
 
@@ -186,7 +188,7 @@ func TestWithSimnodeos(t *testing.T) {
 	if foreign != 0 {
 		t.Errorf("%d lines on stdout that are not producer_plugin's", foreign)
 	}
-	for _, kind := range []EventKind{EventStarted, EventChainStarted, EventHTTPUp, EventP2PUp, EventProduced, EventDirty, EventExiting} {
+	for _, kind := range []nodelog.EventKind{nodelog.EventStarted, nodelog.EventChainStarted, nodelog.EventHTTPUp, nodelog.EventP2PUp, nodelog.EventProduced, nodelog.EventDirty, nodelog.EventExiting} {
 		if seen[kind] == 0 {
 			t.Errorf("no event %s: %v", kind, seen)
 		}

@@ -119,7 +119,7 @@ func (v *supervision) markUp() {
 	}
 	s := v.s
 	v.up = true
-	wrapper := wrapperProblem(v.node.PID(), s.locate(v.node))
+	wrapper := WrapperProblem(v.node.PID(), s.locate(v.node))
 	v.checkTick.Stop()
 	if !v.asked {
 		s.sidecars = s.startSidecars(s.sidecars)

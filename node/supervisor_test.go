@@ -19,6 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/durable"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -27,7 +29,7 @@ type rig struct {
 	*Supervisor
 	t    *testing.T
 	dir  string
-	pipe *Pipeline
+	pipe *nodelog.Pipeline
 	end  func() // stops Run and waits for it
 }
 
@@ -52,9 +54,9 @@ func setMode(t *testing.T, dir, mode string) {
 func newRig(t *testing.T, mode string, change func(*Config)) *rig {
 	t.Helper()
 	dir := newDir(t, mode)
-	r := &rig{t: t, dir: dir, pipe: NewPipeline(PipelineConfig{})}
+	r := &rig{t: t, dir: dir, pipe: nodelog.NewPipeline(nodelog.PipelineConfig{})}
 	ini := string(must[[]byte](t)(os.ReadFile(dir + "/config/config.ini")))
-	client := must[*Client](t)(NewClient(ClientConfig{Addr: strings.TrimPrefix(ini, "http-server-address = ")}))
+	client := must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(ini, "http-server-address = ")}))
 	cfg := Config{
 		Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos", "JOURNAL_STREAM=8:1234"),
 		ConfigDir: dir + "/config", DataDir: dir + "/data", Pipeline: r.pipe, Client: client,

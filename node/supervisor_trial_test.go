@@ -15,6 +15,8 @@ import (
 
 	"roundtable/internal/child"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 	"roundtable/test/kit"
 )
 
@@ -53,13 +55,13 @@ func TestTrial(t *testing.T) {
 		t.Fatalf("%+v", have)
 	}
 
-	run := func(dir string, change func(*node.TrialConfig)) (node.Info, error) {
+	run := func(dir string, change func(*trial.Config)) (nodeapi.Info, error) {
 		t.Helper()
-		cfg := node.TrialConfig{Program: node.Program{Path: bin}, Dir: dir, StateMB: 16, Settings: []node.Setting{{Key: "sim-calibration", Value: "10ms"}}}
+		cfg := trial.Config{Program: node.Program{Path: bin}, Dir: dir, StateMB: 16, Settings: []node.Setting{{Key: "sim-calibration", Value: "10ms"}}}
 		if change != nil {
 			change(&cfg)
 		}
-		info, err := node.Trial(t.Context(), cfg)
+		info, err := trial.Run(t.Context(), cfg)
 		if n := processesOn(dir); n != 0 {
 			t.Errorf("%d processes are left", n)
 		}
@@ -84,13 +86,13 @@ func TestTrial(t *testing.T) {
 		t.Run(x.name, func(t *testing.T) {
 			dir := t.TempDir()
 			c.CopyTo(dir, x.folders...)
-			info, err := run(dir, func(cfg *node.TrialConfig) {
+			info, err := run(dir, func(cfg *trial.Config) {
 				if x.snapshot {
 					cfg.Snapshot = snap.Path
 				}
 			})
 			if x.refused != "" {
-				if !errors.Is(err, node.ErrTrial) || !strings.Contains(err.Error(), x.refused) {
+				if !errors.Is(err, trial.ErrFailed) || !strings.Contains(err.Error(), x.refused) {
 					t.Error(err)
 				}
 				return
@@ -107,13 +109,13 @@ func TestTrial(t *testing.T) {
 			}
 		})
 	}
-	if _, err := run(live, nil); !errors.Is(err, node.ErrTrial) || !strings.Contains(err.Error(), "dirty") {
+	if _, err := run(live, nil); !errors.Is(err, trial.ErrFailed) || !strings.Contains(err.Error(), "dirty") {
 		t.Error("a live copy of everything:", err)
 	}
-	if _, err := run(t.TempDir(), func(cfg *node.TrialConfig) { cfg.Settings = []node.Setting{{Key: "producer-name", Value: "eosio"}} }); !node.IsConfigError(err) {
+	if _, err := run(t.TempDir(), func(cfg *trial.Config) { cfg.Settings = []node.Setting{{Key: "producer-name", Value: "eosio"}} }); !node.IsConfigError(err) {
 		t.Error(err)
 	}
-	if _, err := run(t.TempDir(), func(cfg *node.TrialConfig) { cfg.Program.Path = "/nonexistent" }); !errors.Is(err, node.ErrTrial) || !strings.Contains(err.Error(), "cannot_start") {
+	if _, err := run(t.TempDir(), func(cfg *trial.Config) { cfg.Program.Path = "/nonexistent" }); !errors.Is(err, trial.ErrFailed) || !strings.Contains(err.Error(), "cannot_start") {
 		t.Error(err)
 	}
 }
@@ -127,14 +129,14 @@ func TestTrialOfAHangingNode(t *testing.T) {
 	program := node.Program{Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos")}
 	dir := t.TempDir()
 	setMode(t, dir, "hang")
-	if _, err := node.Trial(t.Context(), node.TrialConfig{Program: program, Dir: dir, Silence: 50 * time.Millisecond, StopTimeout: 200 * time.Millisecond}); !errors.Is(err, node.ErrTrial) || !strings.Contains(err.Error(), "start_timeout") {
+	if _, err := trial.Run(t.Context(), trial.Config{Program: program, Dir: dir, Silence: 50 * time.Millisecond, StopTimeout: 200 * time.Millisecond}); !errors.Is(err, trial.ErrFailed) || !strings.Contains(err.Error(), "start_timeout") {
 		t.Error(err)
 	}
 	_ = os.Remove(dir + "/data/starts") // the silence may have ended before it was written
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		_, err := node.Trial(ctx, node.TrialConfig{Program: program, Dir: dir, Snapshot: "/s"})
+		_, err := trial.Run(ctx, trial.Config{Program: program, Dir: dir, Snapshot: "/s"})
 		done <- err
 	}()
 	started := func() string { b, _ := os.ReadFile(dir + "/data/starts"); return string(b) }
@@ -159,8 +161,8 @@ func TestTrialOfAHangingNode(t *testing.T) {
 	// A node that does not exit cleanly proves nothing.
 	setMode(t, dir, "stubborn")
 	_ = os.Remove(dir + "/data/state/dirty")
-	_, err := node.Trial(t.Context(), node.TrialConfig{Program: program, Dir: dir, StopTimeout: 50 * time.Millisecond})
-	if !errors.Is(err, node.ErrTrial) || !errors.Is(err, node.ErrNotClean) || !strings.Contains(err.Error(), "stop_timeout") {
+	_, err := trial.Run(t.Context(), trial.Config{Program: program, Dir: dir, StopTimeout: 50 * time.Millisecond})
+	if !errors.Is(err, trial.ErrFailed) || !errors.Is(err, node.ErrNotClean) || !strings.Contains(err.Error(), "stop_timeout") {
 		t.Error(err)
 	}
 }
@@ -179,7 +181,7 @@ func TestReadsState(t *testing.T) {
 		{"one that does not start", node.Program{Path: bin, Args: []string{"--no-such-option"}}, false, true},
 	} {
 		dir := t.TempDir()
-		reads, err := node.ReadsState(t.Context(), node.TrialConfig{Program: build("clang 18"), Dir: dir, StateMB: 16, Settings: []node.Setting{{Key: "sim-calibration", Value: "10ms"}}}, c.next)
+		reads, err := trial.ReadsState(t.Context(), trial.Config{Program: build("clang 18"), Dir: dir, StateMB: 16, Settings: []node.Setting{{Key: "sim-calibration", Value: "10ms"}}}, c.next)
 		if reads != c.reads || (err != nil) != c.fails {
 			t.Errorf("%s: %v, %v", c.name, reads, err)
 		}

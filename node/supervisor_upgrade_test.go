@@ -13,6 +13,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/durable"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 	"roundtable/test/kit"
 )
 
@@ -30,7 +32,7 @@ func TestUpgradeOfAStandby(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = producer.Process.Kill(); _ = producer.Wait() }()
-	best := must[*Client](t)(NewClient(ClientConfig{Addr: producerHTTP}))
+	best := must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: producerHTTP}))
 	defer best.Close()
 	head := func() chain.Block {
 		info, err := best.Info(t.Context())
@@ -51,13 +53,13 @@ func TestUpgradeOfAStandby(t *testing.T) {
 		program.Store(&Program{Tag: tag, Path: bin, Args: append([]string{"--sim-version", tag}, args...)})
 	}
 	choose("v1.2.2")
-	client := must[*Client](t)(NewClient(ClientConfig{Addr: http}))
+	client := must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: http}))
 	defer client.Close()
 	var m *Monitor
 	r := newRig(t, "", func(c *Config) {
 		c.ConfigDir, c.DataDir, c.Client, c.StartDown = dir+"/config", filepath.Join(dir, "data"), client, true
 		c.Program = func(context.Context) (Program, error) { return *program.Load(), nil }
-		c.Pipeline = NewPipeline(PipelineConfig{OnEvent: func(e Event) { m.Event(e) }})
+		c.Pipeline = nodelog.NewPipeline(nodelog.PipelineConfig{OnEvent: func(e nodelog.Event) { m.Event(e) }})
 		c.Budget.Exits = 2
 	})
 	defer r.cfg.Pipeline.Close()

@@ -6,34 +6,34 @@ import (
 	"roundtable/node/keeper"
 )
 
-// wrapperBypass is a nodeProcess that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
+// wrapperBypass is a Process that signals nodeos directly, bypassing any wrapper script. The keeper also bypasses
 // wrappers, but a keeper from an older release may not.
 type wrapperBypass struct {
-	nodeProcess
+	Process
 	bypass keeper.BypassWrapper
 }
 
 // BypassWrapper returns p with signals that go to nodeos itself, even if p is a wrapper script.
-func BypassWrapper(p nodeProcess) nodeProcess { return &wrapperBypass{nodeProcess: p} }
+func BypassWrapper(p Process) Process { return &wrapperBypass{Process: p} }
 
 func (u *wrapperBypass) Signal(sig syscall.Signal) error {
 	switch {
 	case !u.bypass.Signal(u.PID(), sig):
-		return u.nodeProcess.Signal(sig)
+		return u.Process.Signal(sig)
 	case sig == syscall.SIGTERM:
-		return u.nodeProcess.Signal(0) // so that the keeper tells the next manager that the node is stopping
+		return u.Process.Signal(0) // so that the keeper tells the next manager that the node is stopping
 	}
 	return nil
 }
 
 func (u *wrapperBypass) Kill() {
 	u.bypass.Signal(u.PID(), syscall.SIGKILL) // nodeos may have left the process group
-	u.nodeProcess.Kill()
+	u.Process.Kill()
 }
 
-// wrapperProblem describes the problem that a wrapper script causes, or returns "" if the child is nodeos itself. found
+// WrapperProblem describes the problem that a wrapper script causes, or returns "" if the child is nodeos itself. found
 // is nodeos' pid, or 0 if not found.
-func wrapperProblem(child, found int) string {
+func WrapperProblem(child, found int) string {
 	switch found {
 	case child:
 		return ""
@@ -44,7 +44,7 @@ func wrapperProblem(child, found int) string {
 }
 
 // locate records the pid of nodeos itself instead of its wrapper's. It returns that pid, or 0 if not found.
-func (s *Supervisor) locate(c nodeProcess) int {
+func (s *Supervisor) locate(c Process) int {
 	pid := keeper.FindWrappedNode(c.PID())
 	if pid != 0 && pid != s.Status().PID {
 		s.recordPID(pid)

@@ -15,7 +15,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 var genesis = chain.SlotAt(time.Date(2018, 6, 8, 0, 0, 0, 0, time.UTC).UnixMilli())
@@ -25,7 +25,7 @@ type fakeChain struct {
 	earliest, head uint32
 	gaps           []gap
 	calls          int
-	change         func(*node.BlockInfo) error // if set, it is applied to every answer
+	change         func(*nodeapi.BlockInfo) error // if set, it is applied to every answer
 }
 
 // gap says that missed slots were missed in all before block num.
@@ -46,19 +46,19 @@ func (c *fakeChain) slot(num uint32) chain.Slot {
 	return slot
 }
 
-func timeOf(s chain.Slot) node.Time { return node.Time{Time: time.UnixMilli(s.UnixMilli())} }
+func timeOf(s chain.Slot) nodeapi.Time { return nodeapi.Time{Time: time.UnixMilli(s.UnixMilli())} }
 
-func (c *fakeChain) Info(context.Context) (node.Info, error) {
+func (c *fakeChain) Info(context.Context) (nodeapi.Info, error) {
 	c.calls++
-	return node.Info{HeadNum: c.head, HeadTime: timeOf(c.slot(c.head)), LIBNum: c.head - 2, Earliest: c.earliest}, nil
+	return nodeapi.Info{HeadNum: c.head, HeadTime: timeOf(c.slot(c.head)), LIBNum: c.head - 2, Earliest: c.earliest}, nil
 }
 
-func (c *fakeChain) BlockInfo(_ context.Context, num uint32) (b node.BlockInfo, err error) {
+func (c *fakeChain) BlockInfo(_ context.Context, num uint32) (b nodeapi.BlockInfo, err error) {
 	c.calls++
 	if num < max(c.earliest, 1) || num > c.head {
-		return b, node.ErrUnknownBlock
+		return b, nodeapi.ErrUnknownBlock
 	}
-	b = node.BlockInfo{Num: num, ID: fmt.Sprint("id", num), Time: timeOf(c.slot(num)), Producer: "bp"}
+	b = nodeapi.BlockInfo{Num: num, ID: fmt.Sprint("id", num), Time: timeOf(c.slot(num)), Producer: "bp"}
 	if c.change != nil {
 		err = c.change(&b)
 	}
@@ -152,7 +152,7 @@ func TestSearchEndsWhateverTheNodeAnswers(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	c := &fakeChain{earliest: 1, head: 1_000_000}
 	c.miss(500_000, 100_000)
-	c.change = func(b *node.BlockInfo) error {
+	c.change = func(b *nodeapi.BlockInfo) error {
 		b.Time = timeOf(slotOf(*b) + chain.Slot(r.IntN(2000)) - 1000)
 		return nil
 	}
@@ -220,7 +220,7 @@ func TestLookups(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	broken := shortChain()
-	broken.change = func(*node.BlockInfo) error { return errors.New("connection refused") }
+	broken.change = func(*nodeapi.BlockInfo) error { return errors.New("connection refused") }
 	const early = "before the earliest block on m1: block 11 at 2018-06-08T00:00:05.000Z"
 	for _, test := range []struct {
 		node              Node

@@ -17,7 +17,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -26,10 +26,10 @@ const (
 	lookupTimeout = 8 * time.Second
 )
 
-// Node is a member's nodeos: a *node.Client.
+// Node is a member's nodeos: a *nodeapi.Client.
 type Node interface {
 	Blocks
-	Info(ctx context.Context) (node.Info, error)
+	Info(ctx context.Context) (nodeapi.Info, error)
 }
 
 // Extension returns the route GET /cluster/blocks. local is nil on a member without a node.
@@ -141,7 +141,7 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 }
 
 // estimate returns the block number at a future time, assuming no missed slots, and 0 for any other time.
-func (s *service) estimate(at time.Time, info node.Info) uint32 {
+func (s *service) estimate(at time.Time, info nodeapi.Info) uint32 {
 	num := int64(info.HeadNum) + (at.UnixMilli()-info.HeadTime.UnixMilli())/chain.SlotMillis
 	if !at.After(s.now()) || num <= int64(info.HeadNum) || num > math.MaxUint32 {
 		return 0
@@ -149,7 +149,7 @@ func (s *service) estimate(at time.Time, info node.Info) uint32 {
 	return uint32(num)
 }
 
-func (q lookupQuery) find(ctx context.Context, blocks Blocks, info node.Info) (found Found, err error) {
+func (q lookupQuery) find(ctx context.Context, blocks Blocks, info nodeapi.Info) (found Found, err error) {
 	switch {
 	case q.num > info.HeadNum:
 		return found, errAfterHead
@@ -166,7 +166,7 @@ func (q lookupQuery) find(ctx context.Context, blocks Blocks, info node.Info) (f
 	return found, err
 }
 
-func (s *service) explain(q lookupQuery, info node.Info, err error) error {
+func (s *service) explain(q lookupQuery, info nodeapi.Info, err error) error {
 	asked := fmt.Sprintf("block %d", q.num)
 	if q.num == 0 {
 		asked = wire.FormatTime(q.at)
@@ -206,7 +206,7 @@ func (s *service) unavailable(cause error) error {
 	}
 }
 
-func view(b node.BlockInfo, info node.Info) wire.ChainBlock {
+func view(b nodeapi.BlockInfo, info nodeapi.Info) wire.ChainBlock {
 	return wire.ChainBlock{
 		Num: b.Num, ID: b.ID, Time: wire.FormatTime(b.Time.Time), Slot: slotOf(b), Producer: b.Producer,
 		Irreversible: b.Num <= info.LIBNum,
@@ -218,7 +218,7 @@ type countingBlocks struct {
 	calls int
 }
 
-func (c *countingBlocks) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+func (c *countingBlocks) BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	c.calls++
 	return c.Blocks.BlockInfo(ctx, num)
 }

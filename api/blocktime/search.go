@@ -10,12 +10,12 @@ import (
 	"fmt"
 
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
-// Blocks returns the blocks of a chain by number, as node.Client does.
+// Blocks returns the blocks of a chain by number, as nodeapi.Client does.
 type Blocks interface {
-	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
+	BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error)
 }
 
 var (
@@ -27,7 +27,7 @@ var (
 var ErrTooEarly = errors.New("the slot is before the earliest block")
 
 // tooEarlyError means that the requested block predates the node's earliest block.
-type tooEarlyError struct{ earliest node.BlockInfo }
+type tooEarlyError struct{ earliest nodeapi.BlockInfo }
 
 func (tooEarlyError) Unwrap() error { return ErrTooEarly }
 
@@ -37,13 +37,13 @@ func (e tooEarlyError) Error() string {
 
 // Found is the result of Search.
 type Found struct {
-	Block node.BlockInfo  // the last one at or before the slot
-	Next  *node.BlockInfo // the one after it, if the slot was missed
+	Block nodeapi.BlockInfo  // the last one at or before the slot
+	Next  *nodeapi.BlockInfo // the one after it, if the slot was missed
 }
 
 // Search finds the block at slot in the chain that info describes. It fails for a slot outside the node's blocks.
-func Search(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot) (Found, error) {
-	head := node.BlockInfo{Num: info.HeadNum, ID: info.HeadID, Time: info.HeadTime, Producer: info.HeadProducer}
+func Search(ctx context.Context, blocks Blocks, info nodeapi.Info, slot chain.Slot) (Found, error) {
+	head := nodeapi.BlockInfo{Num: info.HeadNum, ID: info.HeadID, Time: info.HeadTime, Producer: info.HeadProducer}
 	switch {
 	case slot > slotOf(head):
 		return Found{}, errAfterHead
@@ -60,10 +60,10 @@ func Search(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot)
 	return narrow(ctx, blocks, low, head, slot)
 }
 
-func slotOf(b node.BlockInfo) chain.Slot { return b.Block().Slot }
+func slotOf(b nodeapi.BlockInfo) chain.Slot { return b.Block().Slot }
 
 // lowerBound returns the slot's block if no later slot was missed, and otherwise an earlier block.
-func lowerBound(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot) (node.BlockInfo, error) {
+func lowerBound(ctx context.Context, blocks Blocks, info nodeapi.Info, slot chain.Slot) (nodeapi.BlockInfo, error) {
 	if num := int64(info.HeadNum) - int64(info.Head().Slot-slot); num > int64(info.Earliest) {
 		return fetch(ctx, blocks, uint32(num))
 	}
@@ -75,16 +75,16 @@ func lowerBound(ctx context.Context, blocks Blocks, info node.Info, slot chain.S
 }
 
 // earliest returns the node's first block. A pruning node may have just dropped the block that info names.
-func earliest(ctx context.Context, blocks Blocks, info node.Info) (node.BlockInfo, error) {
+func earliest(ctx context.Context, blocks Blocks, info nodeapi.Info) (nodeapi.BlockInfo, error) {
 	num := max(info.Earliest, 1)
 	b, err := fetch(ctx, blocks, num)
-	if errors.Is(err, node.ErrUnknownBlock) && num < info.HeadNum {
+	if errors.Is(err, nodeapi.ErrUnknownBlock) && num < info.HeadNum {
 		return fetch(ctx, blocks, num+1)
 	}
 	return b, err
 }
 
-func fetch(ctx context.Context, blocks Blocks, num uint32) (node.BlockInfo, error) {
+func fetch(ctx context.Context, blocks Blocks, num uint32) (nodeapi.BlockInfo, error) {
 	b, err := blocks.BlockInfo(ctx, num)
 	if err == nil && (b.Num != num || b.Time.IsZero()) {
 		err = errInconsistent
@@ -94,7 +94,7 @@ func fetch(ctx context.Context, blocks Blocks, num uint32) (node.BlockInfo, erro
 
 // narrow searches between low, at or before the slot, and high, after it. It interpolates, and bisects whenever a guess
 // has not halved the candidates, so it needs at most twice as many calls as bisection.
-func narrow(ctx context.Context, blocks Blocks, low, high node.BlockInfo, slot chain.Slot) (Found, error) {
+func narrow(ctx context.Context, blocks Blocks, low, high nodeapi.BlockInfo, slot chain.Slot) (Found, error) {
 	var before int64 // the number of candidates before the last guess; 0 after a bisection
 	for {
 		numbers, slots := int64(high.Num)-int64(low.Num), int64(slotOf(high))-int64(slotOf(low))

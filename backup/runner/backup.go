@@ -26,6 +26,7 @@ import (
 	"roundtable/internal/textutil"
 	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 )
 
 // backups performs this member's steps of backup, restore and maintenance operations, and makes its local chain
@@ -318,7 +319,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	ctx, cancel := b.withIdleTimeout(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotTimeout)
 	defer cancel()
 	s, err := b.node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) { // the head block already has a snapshot, so the chain is not advancing
+	if errors.Is(err, nodeapi.ErrSnapshotExists) { // the head block already has a snapshot, so the chain is not advancing
 		s, err = b.snapshotOfHead(ctx, layout)
 	}
 	if err != nil {
@@ -402,12 +403,12 @@ func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j 
 	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return b.recordSnapshot(j, node.Snapshot{
+	return b.recordSnapshot(j, nodeapi.Snapshot{
 		HeadNum: f.Num, HeadID: f.ID, Time: block.Time, Path: path,
 	})
 }
 
-func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
+func (b *backups) recordSnapshot(j *journal, s nodeapi.Snapshot) error {
 	// nodeos does not sync it, and a backup that resumes after a power loss would store whatever is left of it.
 	if err := errors.Join(durable.Sync(s.Path), durable.Sync(filepath.Dir(s.Path))); err != nil {
 		return fmt.Errorf("chain snapshot: %w", err)
@@ -422,23 +423,23 @@ func (b *backups) recordSnapshot(j *journal, s node.Snapshot) error {
 }
 
 // snapshotOfHead returns the finished chain snapshot at the node's head block.
-func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.Snapshot, error) {
+func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (nodeapi.Snapshot, error) {
 	info, err := b.node.Client.Info(ctx)
 	if err != nil {
-		return node.Snapshot{}, err
+		return nodeapi.Snapshot{}, err
 	}
 	c, err := layout.Holds()
 	for _, f := range c.Snapshots {
 		if f.ID == info.HeadID && isTorn(f.Path) {
-			return node.Snapshot{}, hint.With(fmt.Errorf("the chain snapshot %s is %w", f.Path, snapshotfile.ErrIncomplete),
+			return nodeapi.Snapshot{}, hint.With(fmt.Errorf("the chain snapshot %s is %w", f.Path, snapshotfile.ErrIncomplete),
 				"delete that file, and try again")
 		}
 		if f.ID == info.HeadID {
-			return node.Snapshot{HeadNum: f.Num, HeadID: f.ID, Time: info.HeadTime, Path: f.Path}, nil
+			return nodeapi.Snapshot{HeadNum: f.Num, HeadID: f.ID, Time: info.HeadTime, Path: f.Path}, nil
 		}
 	}
-	return node.Snapshot{}, errors.Join(err, fmt.Errorf("%w, but the file is not in %s",
-		node.ErrSnapshotExists, layout.Snapshots))
+	return nodeapi.Snapshot{}, errors.Join(err, fmt.Errorf("%w, but the file is not in %s",
+		nodeapi.ErrSnapshotExists, layout.Snapshots))
 }
 
 var errSnapshotTimeout = errors.New("the chain snapshot was not finished")

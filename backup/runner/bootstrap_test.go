@@ -21,6 +21,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -36,7 +37,7 @@ func (r *rig) beside(t *testing.T) *rig {
 }
 
 // begins opens and runs a rig and waits until its node is up. The cluster has just begun.
-func (r *rig) begins() node.Info {
+func (r *rig) begins() nodeapi.Info {
 	r.T.Helper()
 	if err := r.OpenHome(); err != nil {
 		r.T.Fatal(err)
@@ -61,7 +62,7 @@ func TestBootstrap(t *testing.T) {
 	shot := first.backUp(task(2, fsm.KindBackup, fsm.CopiesSnapshot, shotID))
 	first.Produce()
 	first.head(shot.Head)
-	plain := noderig.Must[node.Snapshot](t)(first.Client.CreateSnapshot(t.Context()))
+	plain := noderig.Must[nodeapi.Snapshot](t)(first.Client.CreateSnapshot(t.Context()))
 	first.End()
 	archive := packed(t, first.Cfg.Node.DataDir)
 	sum := sha256.Sum256(archive)

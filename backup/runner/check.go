@@ -20,6 +20,7 @@ import (
 	"roundtable/internal/stuck"
 	"roundtable/internal/textutil"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // check implements Runner.Check.
@@ -107,7 +108,7 @@ func (b *backups) runTrial(
 		return limit
 	})
 	defer cancel()
-	got, err := node.Trial(bounded, node.TrialConfig{
+	got, err := trial.Run(bounded, trial.Config{
 		Program: program, Dir: dir, Snapshot: snapshot, StateMB: b.stateMB(data), Log: b.log,
 		Settings: []node.Setting{{Key: "database-map-mode", Value: string(b.space.trialMode(dir))}},
 	})

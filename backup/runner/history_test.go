@@ -15,6 +15,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -48,7 +49,7 @@ func (r *rig) grow(past uint32) {
 func (r *rig) snapshotElsewhere() string {
 	r.T.Helper()
 	r.head(2)
-	s := noderig.Must[node.Snapshot](r.T)(r.Client.CreateSnapshot(r.T.Context()))
+	s := noderig.Must[nodeapi.Snapshot](r.T)(r.Client.CreateSnapshot(r.T.Context()))
 	path := filepath.Join(r.T.TempDir(), filepath.Base(s.Path))
 	r.copyFile(s.Path, path)
 	if err := os.Remove(s.Path); err != nil {

@@ -13,6 +13,7 @@ import (
 	"roundtable/backup/nodedata"
 	"roundtable/config"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -22,7 +23,7 @@ func fromSnapshot(t *testing.T, change func(*rig)) *rig {
 	t.Helper()
 	first := producing(t)
 	first.head(5)
-	s := noderig.Must[node.Snapshot](t)(first.Client.CreateSnapshot(t.Context()))
+	s := noderig.Must[nodeapi.Snapshot](t)(first.Client.CreateSnapshot(t.Context()))
 	first.End()
 	r := first.beside(t)
 	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: s.Path}
@@ -61,7 +62,7 @@ func (r *rig) settled() {
 }
 
 // comesBack waits until the node is up with another process, and returns its head.
-func (r *rig) comesBack(pid int) node.Info {
+func (r *rig) comesBack(pid int) nodeapi.Info {
 	r.T.Helper()
 	r.Until("up again", func() bool { st := r.Supervisor.Status(); return st.State == node.StateRunning && st.PID != pid })
 	r.settled()

@@ -22,6 +22,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -42,7 +43,7 @@ func task(op uint64, kind, copies, id string) operations.BackupTask {
 }
 
 // head lets the node produce until its head is past a block.
-func (r *rig) head(past uint32) (info node.Info) {
+func (r *rig) head(past uint32) (info nodeapi.Info) {
 	r.T.Helper()
 	kit.Await(r.T, noderig.Patience, fmt.Sprintf("a head past block %d", past), func() (err error) {
 		if info, err = r.Client.Info(r.T.Context()); err == nil && info.HeadNum <= past {

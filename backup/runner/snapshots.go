@@ -23,6 +23,7 @@ import (
 	"roundtable/internal/logkey"
 	"roundtable/internal/stuck"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Local chain snapshots: the node creates one per config.SnapshotInterval. The newest (up to node.snapshot_keep) stay
@@ -40,10 +41,10 @@ const (
 // snapshotRequest is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
 // waiting for it anymore, and this record distinguishes that file from the operator's snapshots.
 type snapshotRequest struct {
-	Head      uint32                 `json:"head"`     // head block when requested; 0 once the file is collected
-	Existing  []string               `json:"existing"` // snapshots already in nodeos' folder
-	Scheduled []node.SnapshotRequest `json:"scheduled"`
-	Took      time.Duration          `json:"took"` // time to write the last snapshot
+	Head      uint32                    `json:"head"`     // head block when requested; 0 once the file is collected
+	Existing  []string                  `json:"existing"` // snapshots already in nodeos' folder
+	Scheduled []nodeapi.SnapshotRequest `json:"scheduled"`
+	Took      time.Duration             `json:"took"` // time to write the last snapshot
 }
 
 func (o snapshotRequest) matches(f node.SnapshotFile) bool {
@@ -148,7 +149,7 @@ func (b *backups) keepRequested(ctx context.Context, request snapshotRequest, f 
 	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
 	}
-	if !isScheduled(request.Scheduled, node.Snapshot{HeadNum: f.Num}) {
+	if !isScheduled(request.Scheduled, nodeapi.Snapshot{HeadNum: f.Num}) {
 		if err := b.data.DeleteSnapshot(f.Path); err != nil {
 			return err
 		}
@@ -176,7 +177,7 @@ func (b *backups) discardRequested(f node.SnapshotFile) error {
 
 // keepAsLocal also keeps a backup's snapshot as a local snapshot, unless those are disabled. It counts as the periodic
 // snapshot, so the node need not stall to write another.
-func (b *backups) keepAsLocal(ctx context.Context, s node.Snapshot) error {
+func (b *backups) keepAsLocal(ctx context.Context, s nodeapi.Snapshot) error {
 	if b.cfg().Node.SnapshotEvery == 0 {
 		return nil
 	}
@@ -266,7 +267,7 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 		return err
 	}
 	_, err := b.node.Client.CreateSnapshot(ctx)
-	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // if it already exists, the chain is not advancing
+	if err != nil && !errors.Is(err, nodeapi.ErrSnapshotExists) { // if it already exists, the chain is not advancing
 		return fmt.Errorf("chain snapshot: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	return b.collectSnapshot(ctx)
@@ -299,13 +300,13 @@ func (b *backups) writeSnapshot(ctx context.Context) error {
 
 // isScheduled reports whether the operator also scheduled this snapshot in nodeos. Both requests then share one file,
 // which we must not delete.
-func isScheduled(list []node.SnapshotRequest, s node.Snapshot) bool {
-	return slices.ContainsFunc(list, func(r node.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
+func isScheduled(list []nodeapi.SnapshotRequest, s nodeapi.Snapshot) bool {
+	return slices.ContainsFunc(list, func(r nodeapi.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
 }
 
 // keepSnapshot adds a chain snapshot of the running node's chain to the local snapshots folder. It skips a file that is
 // not named after its block: the link would share its content, which its owner may overwrite with a later snapshot.
-func keepSnapshot(ctx context.Context, client *node.Client, data *nodedata.Mover, path string) error {
+func keepSnapshot(ctx context.Context, client *nodeapi.Client, data *nodedata.Mover, path string) error {
 	if nodedata.SnapshotID(path) == "" {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -29,7 +30,7 @@ func TestALateSnapshotIsAdopted(t *testing.T) {
 	if err := r.runner.backups.recordRequest(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
+	s := noderig.Must[nodeapi.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
 	kit.Await(t, noderig.Patience, "its adoption", func() error {
 		if state := r.runner.LocalSnapshots(); state.Newest.IsZero() {
 			return fmt.Errorf("%+v", state)

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/noderig"
 )
 
@@ -102,7 +102,7 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	r.Up()
 	r.Produce()
 	head := r.head(r.head(0).HeadNum + 2).HeadNum
-	made := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
+	made := noderig.Must[nodeapi.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
 	boot := r.runner.paths.BootSnapshot()
 	if err := errors.Join(os.MkdirAll(filepath.Dir(boot), 0o700), os.Rename(made.Path, boot)); err != nil {
 		t.Fatal(err)

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"roundtable/chain/abi"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // packABI returns a binary ABI in which root is the type of the action a and of its result. A definition is
 // "alias NAME TYPE", "variant NAME TYPE..." or "struct NAME[:BASE] FIELD:TYPE...".
 func packABI(root string, definitions ...string) []byte {
-	var p tx.Packer
+	var p nodeapi.Packer
 	section := func(kind string, pack func(name string, rest []string)) {
 		var all [][]string
 		for _, d := range definitions {

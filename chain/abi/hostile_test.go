@@ -9,17 +9,17 @@ import (
 	"testing"
 
 	"roundtable/chain/abi"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // binaryABI has every section: the action act of the struct s, and the table rows and act's result of the variant v.
 func binaryABI(fieldType string) (whole, beforeVariants []byte) {
-	var p tx.Packer
+	var p nodeapi.Packer
 	one := func(texts ...string) {
 		p.Len(1)
 		for _, text := range texts {
 			if name, ok := strings.CutPrefix(text, "@"); ok {
-				p.Name(tx.Name(name))
+				p.Name(nodeapi.Name(name))
 			} else {
 				p.String(text)
 			}

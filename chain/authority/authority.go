@@ -40,7 +40,7 @@ type Link struct {
 }
 
 // Authority defines who may act for a permission: any set of its keys and accounts whose combined weight reaches the
-// threshold. It is convertible to node.Authority, so its fields must not change.
+// threshold. It is convertible to nodeapi.Authority, so its fields must not change.
 type Authority struct {
 	Threshold int `json:"threshold"`
 	Keys      []struct {

@@ -16,8 +16,8 @@ import (
 	"roundtable/cmd/roundtable/view"
 	"roundtable/config"
 	"roundtable/internal/fsutil"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -58,7 +58,7 @@ not be made. The "deletion" check affects it only if a bucket's rule destroys da
 			return err
 		}
 		if chainAPI != "" {
-			if o.ChainAPI, err = node.NewRemoteClient(chainAPI, chainAPITimeout); err != nil {
+			if o.ChainAPI, err = nodeapi.NewRemote(chainAPI, chainAPITimeout); err != nil {
 				return exit.Usagef("for example: --chain-api https://api.example.org", "--chain-api is not an http or https URL")
 			}
 			defer o.ChainAPI.Close()

@@ -16,6 +16,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/doctor"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 )
 
 // expectNo fails if the report has a check with a status and a text.
@@ -37,7 +39,7 @@ func TestDoctorNamesWhyNodeosCannotStart(t *testing.T) {
 		for _, state := range []string{"stopped", "running", "running, without a producer"} {
 			t.Run(want+", "+state, func(t *testing.T) {
 				p := newPatient(t)
-				p.host.CheckProgram = node.CheckProgram
+				p.host.CheckProgram = trial.CheckProgram
 				p.write("nodeos", program)
 				if strings.HasSuffix(state, "producer") {
 					p.edit(`producers = ["bp"]`, "no_producer = true")
@@ -63,16 +65,16 @@ func TestDoctorPassesNoCheckThatMetAnError(t *testing.T) {
 	}{
 		"a trial beside the running node": {doctor.Unknown, "nodeos", "cannot tell", func(p *patient) {
 			p.run(healthy)
-			p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnchecked }
+			p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, trial.ErrGateUnchecked }
 		}},
 		"a refusal with warnings": {doctor.Failed, "nodeos", "signing gate", func(p *patient) {
 			p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) {
-				return []string{"it forks"}, node.ErrGateUnsupported
+				return []string{"it forks"}, trial.ErrGateUnsupported
 			}
 		}},
 		"a trial of the genesis": {doctor.Unknown, "chain id", "no free port", func(p *patient) {
-			p.host.Trial = func(context.Context, node.TrialConfig) (node.Info, error) {
-				return node.Info{}, errors.New("no free port")
+			p.host.Trial = func(context.Context, trial.Config) (nodeapi.Info, error) {
+				return nodeapi.Info{}, errors.New("no free port")
 			}
 		}},
 		"a file for a folder": {doctor.Failed, "permissions", "not a directory", func(p *patient) {

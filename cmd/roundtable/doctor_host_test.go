@@ -24,6 +24,8 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 	"roundtable/test/kit"
 )
 
@@ -76,8 +78,8 @@ func newPatient(t *testing.T) *patient {
 	p.host.Mount = func(string) (string, bool) { return "/", false }
 	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, nil }
 	p.host.Rehearse = func(attach.Rehearsal, context.Context) error { return nil }
-	p.host.Trial = func(context.Context, node.TrialConfig) (node.Info, error) {
-		return node.Info{ChainID: strings.Repeat("ab", 32)}, nil
+	p.host.Trial = func(context.Context, trial.Config) (nodeapi.Info, error) {
+		return nodeapi.Info{ChainID: strings.Repeat("ab", 32)}, nil
 	}
 	p.host.Ping = func(context.Context, http.RoundTripper, string) error { return nil }
 	p.host.Resolver = noNames{}
@@ -202,7 +204,7 @@ func (p *patient) hold(c io.Closer, err error) {
 
 func (p *patient) examine() doctor.Report {
 	p.chain.on("POST /v1/chain/get_info", fmt.Sprintf(`{"chain_id":%q,"head_block_time":%q}`, p.chainID, p.head))
-	api, err := node.NewRemoteClient(p.chain.URL, time.Minute)
+	api, err := nodeapi.NewRemote(p.chain.URL, time.Minute)
 	must(p.t, err)
 	defer api.Close()
 	return doctor.Examine(p.t.Context(), doctor.Options{

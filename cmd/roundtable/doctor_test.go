@@ -21,6 +21,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach"
 	"roundtable/node/attach/running"
+	"roundtable/node/trial"
 	"roundtable/test/kit"
 )
 
@@ -255,7 +256,7 @@ func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 	p := newPatient(t)
 	p.head = "2020-01-01T00:00:00.000"
 	p.host.Fsync = func(context.Context, string) ([]time.Duration, error) { return nil, errors.New("read-only") }
-	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnchecked }
+	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, trial.ErrGateUnchecked }
 	p.join()
 	p.connect(time.Millisecond, syscall.ECONNREFUSED)
 	for check, text := range map[string]string{
@@ -293,7 +294,7 @@ func TestDoctorExitCode(t *testing.T) {
 func TestDoctorRunsNodeos(t *testing.T) {
 	sim := filepath.Join(kit.BuildPrograms(t, "cmd/simnodeos"), "simnodeos")
 	p := newPatient(t)
-	p.host.CheckProgram, p.host.Rehearse = node.CheckProgram, attach.Rehearsal.Run
+	p.host.CheckProgram, p.host.Rehearse = trial.CheckProgram, attach.Rehearsal.Run
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@"`)
 	p.expect(doctor.OK, "nodeos config", "starts with this configuration")
 	p.write("nodeos.ini", "chain-state-db-size = 1\n")
@@ -305,6 +306,6 @@ func TestDoctorRunsNodeos(t *testing.T) {
 func TestDoctorOnlyWarnsOfTheProgramOfARunningNode(t *testing.T) {
 	p := newPatient(t)
 	p.run(func(*wire.Overview) {})
-	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnsupported }
+	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, trial.ErrGateUnsupported }
 	p.expect(doctor.Warning, "nodeos", "after its next start")
 }

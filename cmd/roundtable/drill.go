@@ -19,7 +19,7 @@ import (
 	"roundtable/drill"
 	"roundtable/drill/stall"
 	"roundtable/internal/fsutil"
-	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // errDrill is returned by a drill that ran and found a problem.
@@ -84,7 +84,7 @@ do not fail the drill.
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				dir, err := os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-")
+				dir, err := os.MkdirTemp(trial.ChoosePlace(trial.Places("")...), "roundtable-")
 				if err != nil {
 					return err
 				}

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 func drillSoakCommand() *cobra.Command {
@@ -41,7 +41,7 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				if p.Sandbox.Dir, err = os.MkdirTemp(node.ChooseTrialPlace(node.TrialPlaces("")...), "roundtable-"); err != nil {
+				if p.Sandbox.Dir, err = os.MkdirTemp(trial.ChoosePlace(trial.Places("")...), "roundtable-"); err != nil {
 					return err
 				}
 			}

@@ -8,8 +8,8 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/cmd/roundtable/exit"
-	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
 )
 
 // checkInstalledKey compares a ready member's key file with the keys on chain. A member can be ready despite a wrong
@@ -48,7 +48,7 @@ func checkInstalledKey(ctx context.Context, con *console, home string) error {
 
 // keysOnChain returns the accounts' active and registered signing keys, and whether any account is scheduled.
 func keysOnChain(ctx context.Context, address string, accounts []string) (keys []string, scheduled bool, err error) {
-	api, err := node.NewClient(node.ClientConfig{Addr: address, Timeout: chainAPITimeout})
+	api, err := nodeapi.New(nodeapi.Config{Addr: address, Timeout: chainAPITimeout})
 	if err != nil {
 		return nil, false, err
 	}

@@ -19,6 +19,7 @@ import (
 	"roundtable/config"
 	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 )
 
 // startLog collects the snapshot problems that a member has logged since its manager started. It reads the log from the
@@ -146,7 +147,7 @@ func onDifferentChain(ctx context.Context, c *config.Config, o wire.Overview, se
 	case self.Node != "running":
 		return false
 	}
-	api, err := node.NewClient(node.ClientConfig{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
+	api, err := nodeapi.New(nodeapi.Config{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
 	if err != nil {
 		return false
 	}

@@ -16,8 +16,8 @@ import (
 	"roundtable/config"
 	"roundtable/internal/clock"
 	"roundtable/internal/instance"
-	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 	"roundtable/node/update"
 )
 
@@ -115,7 +115,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	if !c.MaySign() {
 		return nil
 	}
-	api, err := node.NewClient(node.ClientConfig{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
+	api, err := nodeapi.New(nodeapi.Config{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
 	if err == nil {
 		defer api.Close()
 		err = local.CheckAccounts(ctx, api, c.Node.Producers)

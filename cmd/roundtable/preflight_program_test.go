@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/doctor"
 	"roundtable/cmd/roundtable/exit"
-	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 const genesisRunFile = "versions/genesis/run.toml"
@@ -69,7 +69,7 @@ func TestDoctorFailsAProgramThatCannotPrintItsVersion(t *testing.T) {
 	} {
 		for _, signs := range []bool{true, false} {
 			p := newPatient(t)
-			p.host.CheckProgram = node.CheckProgram
+			p.host.CheckProgram = trial.CheckProgram
 			p.write("nodeos", program)
 			if !signs {
 				p.edit(`producers = ["bp"]`, "no_producer = true")

@@ -12,6 +12,7 @@ import (
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/drill"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 func sandboxCommand() *cobra.Command {
@@ -35,8 +36,8 @@ and the kill cost at most 2 slots (7 with --fixed-lease).
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			if o.Nodeos != "" { // other problems with the program surface when it starts
-				warnings, err := node.CheckProgram(ctx, node.Program{Path: o.Nodeos})
-				if errors.Is(err, node.ErrGateUnsupported) {
+				warnings, err := trial.CheckProgram(ctx, node.Program{Path: o.Nodeos})
+				if errors.Is(err, trial.ErrGateUnsupported) {
 					return exit.New(exit.Failed, err.Error(), "choose another binary with --nodeos")
 				}
 				for _, warning := range warnings {

@@ -25,8 +25,8 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/netutil"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 func watchNodeCommand() *cobra.Command {
@@ -96,7 +96,7 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 		}
 		return err
 	}
-	nodeos, err := node.NewClient(node.ClientConfig{Addr: n.address, Host: n.host})
+	nodeos, err := nodeapi.New(nodeapi.Config{Addr: n.address, Host: n.host})
 	if err != nil {
 		return exit.Usagef("for example: http://127.0.0.1:8888", "--node %s: %v", o.node, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"roundtable/cmd/roundtable/observe"
 	"roundtable/cmd/roundtable/term"
 	"roundtable/internal/netfault"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // verdictSeverity gives the severity of each unhealthy observe.ChainVerdict. NotScheduled is only a warning, because a
@@ -35,7 +35,7 @@ func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	case len(o.producers) == 0:
 		return usageError("--chain-api needs your account", "for example: --producers mybp")
 	}
-	api, err := node.NewRemoteClient(o.chainAPI, requestTimeout)
+	api, err := nodeapi.NewRemote(o.chainAPI, requestTimeout)
 	if err != nil {
 		return usageError("--chain-api is not a URL", "for example: https://api.example.org")
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain/abi"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // The built-in contracts imitate just enough of the real ones to test jobs: their actions' fields, and the errors that
@@ -208,7 +208,7 @@ func packABI(account string) []byte {
 	if structs == nil {
 		return nil
 	}
-	var p tx.Packer
+	var p nodeapi.Packer
 	var actions []string
 	p.String("eosio::abi/1.0")
 	p.Len(0) // no aliases
@@ -229,7 +229,7 @@ func packABI(account string) []byte {
 	}
 	p.Len(len(actions))
 	for _, name := range actions {
-		p.Name(tx.Name(name))
+		p.Name(nodeapi.Name(name))
 		p.String(name)
 		p.String("") // no Ricardian contract
 	}

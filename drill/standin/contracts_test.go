@@ -11,8 +11,7 @@ import (
 
 	"roundtable/chain/abi"
 	"roundtable/chain/k1"
-	client "roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 func noError(t *testing.T, err error) {
@@ -23,7 +22,7 @@ func noError(t *testing.T, err error) {
 }
 
 // encoded returns an action of bp@jobs, encoded with the built-in ABI.
-func encoded(t *testing.T, account, name, data string) tx.Action {
+func encoded(t *testing.T, account, name, data string) nodeapi.Action {
 	t.Helper()
 	contract, err := abi.Parse(packABI(account))
 	noError(t, err)
@@ -33,13 +32,13 @@ func encoded(t *testing.T, account, name, data string) tx.Action {
 	}
 	packed, err := dataType.Encode([]byte(data))
 	noError(t, err)
-	auth := []tx.Permission{{Actor: "bp", Name: "jobs"}}
-	return tx.Action{Account: tx.Name(account), Name: tx.Name(name), Auth: auth, Data: packed}
+	auth := []nodeapi.Permission{{Actor: "bp", Name: "jobs"}}
+	return nodeapi.Action{Account: nodeapi.Name(account), Name: nodeapi.Name(name), Auth: auth, Data: packed}
 }
 
 func TestCooldowns(t *testing.T) {
 	c := &controller{genesis: &genesis{}, sched: &schedule{}}
-	for slots, a := range map[uint32]tx.Action{
+	for slots, a := range map[uint32]nodeapi.Action{
 		2 * 86400: encoded(t, "eosio", "claimrewards", `{"owner":"bp"}`),
 		2 * 55:    encoded(t, "delphioracle", "write", `{"owner":"bp","quotes":[{"value":1,"pair":"eosusd"}]}`),
 	} {
@@ -71,14 +70,14 @@ func TestATransferReachesTheProducerAndTakesEffectOnce(t *testing.T) {
 	process := relay.start(args([]string{"-x", "--genesis-json", g}, peers(producer))...)
 	process.stderr.wait(t, 4, `Received block`)
 
-	var info client.Info
+	var info nodeapi.Info
 	_, body := relay.post("/v1/chain/get_info", "")
 	noError(t, json.Unmarshal([]byte(body), &info))
-	send := func(want string, info client.Info, lifetime time.Duration, key *k1.PrivateKey, a tx.Action) string {
+	send := func(want string, info nodeapi.Info, lifetime time.Duration, key *k1.PrivateKey, a nodeapi.Action) string {
 		t.Helper()
-		signed, err := tx.Sign(info, lifetime, key, a)
+		signed, err := nodeapi.Sign(info, lifetime, key, a)
 		noError(t, err)
-		request, err := json.Marshal(map[string]client.Transaction{"transaction": signed})
+		request, err := json.Marshal(map[string]nodeapi.Transaction{"transaction": signed})
 		noError(t, err)
 		if _, answer := relay.post("/v1/chain/send_transaction2", string(request)); !strings.Contains(answer, want) {
 			t.Errorf("got %s, want %s", answer, want)

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"roundtable/chain/abi"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // chainTracer describes the simulated chain in Spring's deep-mind format, using ACCEPTED_BLOCK_V2 even before Savanna.
@@ -76,7 +76,7 @@ func (w *blockTrace) line(format string, args ...any) {
 
 func (w *blockTrace) onblock(parent *Block) {
 	a := action{account: "eosio", name: "onblock", auth: []permissionLevel{{"eosio", "active"}}, data: parent.pack()}
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.Raw(make([]byte, 14)) // an empty header, and no context-free actions
 	p.Len(1)
 	packAction(&p, a)
@@ -112,7 +112,7 @@ func (w *blockTrace) transaction(id Hash, actions ...action) {
 		}
 		executed += 1 + len(notified)
 	}
-	var p tx.Packer
+	var p nodeapi.Packer
 	w.packBlockRef(&p, id)
 	p.Uint8(1) // it has a receipt
 	packReceiptHeader(&p)
@@ -136,7 +136,7 @@ func (a action) notifies() []string {
 }
 
 // packBlockRef packs the ids of a transaction and its block, with the block's number and time.
-func (w *blockTrace) packBlockRef(p *tx.Packer, id Hash) {
+func (w *blockTrace) packBlockRef(p *nodeapi.Packer, id Hash) {
 	p.Raw(id[:])
 	p.Uint32(w.node.num)
 	p.Uint32(w.node.block.Slot)
@@ -144,7 +144,7 @@ func (w *blockTrace) packBlockRef(p *tx.Packer, id Hash) {
 	p.Raw(w.node.id[:])
 }
 
-func (w *blockTrace) packActionTrace(p *tx.Packer, id Hash, ordinal int, run execution) {
+func (w *blockTrace) packActionTrace(p *nodeapi.Packer, id Hash, ordinal int, run execution) {
 	digest := sha256.Sum256(run.data)
 	p.Len(ordinal)
 	p.Len(run.creator)
@@ -164,7 +164,7 @@ func (w *blockTrace) packActionTrace(p *tx.Packer, id Hash, ordinal int, run exe
 	p.Raw([]byte{0, 0, 0, 0}) // no RAM deltas, exception, error code or return value
 }
 
-func packAction(p *tx.Packer, a action) {
+func packAction(p *nodeapi.Packer, a action) {
 	p.Uint64(nameValue(a.account))
 	p.Uint64(nameValue(a.name))
 	p.Len(len(a.auth))
@@ -175,7 +175,7 @@ func packAction(p *tx.Packer, a action) {
 	p.Blob(a.data)
 }
 
-func packReceiptHeader(p *tx.Packer) {
+func packReceiptHeader(p *nodeapi.Packer) {
 	p.Uint8(0) // executed
 	p.Uint32(receiptCPU)
 	p.Len(receiptNetWords)
@@ -183,7 +183,7 @@ func packReceiptHeader(p *tx.Packer) {
 
 // packSignedBlock packs a block. The receipt of a synthetic transaction contains only its id.
 func packSignedBlock(b *Block) ([]byte, error) {
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.Raw(b.pack())
 	err := packSignature(&p, firstSignature(b))
 	p.Len(len(b.Trxs))
@@ -218,7 +218,7 @@ var signatureType = sync.OnceValue(func() abi.Type {
 })
 
 // packSignature packs a signature, or an empty one if text is malformed.
-func packSignature(p *tx.Packer, text string) error {
+func packSignature(p *nodeapi.Packer, text string) error {
 	packed, err := signatureType().Encode([]byte(strconv.Quote(text)))
 	if err != nil {
 		packed = make([]byte, 1+65)
@@ -229,7 +229,7 @@ func packSignature(p *tx.Packer, text string) error {
 
 // packFinalityData packs finality data that claims a certificate for the parent. All digests are zero.
 func packFinalityData(n *node, parent *Block) []byte {
-	var p tx.Packer
+	var p nodeapi.Packer
 	var zero Hash
 	p.Uint32(1) // version 1.0
 	p.Uint32(0)
@@ -246,7 +246,7 @@ func packFinalityData(n *node, parent *Block) []byte {
 }
 
 func (t chainTracer) packProposerPolicy(slot uint32) []byte {
-	var p tx.Packer
+	var p nodeapi.Packer
 	names, version := t.chain.sched.at(slot)
 	p.Uint32(0) // when it was proposed
 	p.Uint32(uint32(version))
@@ -268,7 +268,7 @@ func (t chainTracer) packProposerPolicy(slot uint32) []byte {
 // packFinalizerPolicy packs a policy with no finalizers. The --sim-finalizers file can change independently of the
 // chain, so listing its keys would make replays differ.
 func packFinalizerPolicy() []byte {
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.Uint32(1) // generation
 	p.Uint64(0) // threshold
 	p.Len(0)
@@ -276,7 +276,7 @@ func packFinalizerPolicy() []byte {
 }
 
 // bytesOf returns what was packed. Only Packer.Name can fail, and this file does not use it.
-func bytesOf(p *tx.Packer) []byte {
+func bytesOf(p *nodeapi.Packer) []byte {
 	packed, _ := p.Bytes()
 	return packed
 }

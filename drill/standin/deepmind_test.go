@@ -17,9 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/chain/k1"
-	client "roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/node/reader"
-	"roundtable/node/tx"
 )
 
 const deepMindConfig = "deep-mind = true\napi-accept-transactions = false\np2p-accept-transactions = false"
@@ -120,9 +119,9 @@ func TestAReaderDecodesTheSimulatedChain(t *testing.T) {
 	pay := encoded(t, tokenAccount, "transfer", `{"from":"bp","to":"alice","quantity":"1.0000 SYS","memo":"hi"}`)
 	vote := encoded(t, "eosio", "voteproducer", `{"voter":"bp","proxy":"","producers":["bp"]}`)
 	parent := g.block()
-	info := client.Info{ChainID: Hash{}.String(), LIBID: parent.ID().String()}
+	info := nodeapi.Info{ChainID: Hash{}.String(), LIBID: parent.ID().String()}
 	info.HeadTime.Time = g.timestamp
-	sent, err := tx.Sign(info, time.Hour, key, pay, vote)
+	sent, err := nodeapi.Sign(info, time.Hour, key, pay, vote)
 	noError(t, err)
 	b := &Block{
 		Header: Header{Slot: parent.Slot + 1, Producer: "eosio", Previous: parent.ID()},
@@ -171,7 +170,7 @@ func recordedBlock(num uint32, abi string, accepted bool) string {
 	w.line("START_BLOCK %d", num)
 	w.onblock(&Block{})
 	if abi != "" {
-		var p tx.Packer
+		var p nodeapi.Packer
 		p.Name("alice")
 		p.String(abi)
 		w.transaction(Hash{}, action{account: "eosio", name: "setabi", data: bytesOf(&p)})

@@ -63,7 +63,7 @@ func TestPauseForMissingVotes(t *testing.T) {
 	a.stderr.wait(t, 4, own)
 	final(5) // the others are enough
 
-	// actfinkey of prodaaaa and the key of a, as package node/tx packs it
+	// actfinkey of prodaaaa and the key of a, as package node/nodeapi packs it
 	act := "00000000" + "0000" + "00000000" + "00000000" + "01" + "0000000000ea3055" + "0000f00a4eb73232" + "01" + "000000c61893e8ad" + "00000000a8ed3232" + "12" + "000000c61893e8ad" + "09" +
 		hex.EncodeToString([]byte("PUB_BLS_a"))
 	send := func() (int, string) {

@@ -18,7 +18,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/private"
 	"roundtable/jobs/runner"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -40,18 +40,18 @@ const (
 	StepFound     = "job found" // before the final report
 )
 
-// Caller sends a request to a chain API, as node.Client does.
+// Caller sends a request to a chain API, as nodeapi.Client does.
 type Caller interface {
 	Call(ctx context.Context, path string, in, out any) error
 }
 
-// Node is the member's nodeos: a *node.Client.
+// Node is the member's nodeos: a *nodeapi.Client.
 type Node interface {
 	Caller
 	blocktime.Blocks
-	Info(ctx context.Context) (node.Info, error)
-	ComputeTransaction(ctx context.Context, t node.Transaction) error
-	SendTransaction(ctx context.Context, t node.Transaction) (uint32, error)
+	Info(ctx context.Context) (nodeapi.Info, error)
+	ComputeTransaction(ctx context.Context, t nodeapi.Transaction) error
+	SendTransaction(ctx context.Context, t nodeapi.Transaction) (uint32, error)
 }
 
 // Cluster is the replicated log.

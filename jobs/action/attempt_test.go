@@ -15,7 +15,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/private"
 	"roundtable/jobs/runner"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // inWorld runs a subtest in a new world.
@@ -311,7 +311,7 @@ func TestEqualActionsGetDifferentBytes(t *testing.T) {
 
 func TestANodeWithoutRawBlocks(t *testing.T) {
 	inWorld(t, "old", func(_ *testing.T, w *world) {
-		w.before = failing("get_raw_block", -1, &node.APIError{Status: http.StatusNotFound})
+		w.before = failing("get_raw_block", -1, &nodeapi.APIError{Status: http.StatusNotFound})
 		w.want(fsm.EndFinal, "")
 	})
 }

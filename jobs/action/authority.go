@@ -9,9 +9,8 @@ import (
 	"roundtable/chain/authority"
 	"roundtable/chain/k1"
 	"roundtable/fsm"
-	"roundtable/node"
 	"roundtable/node/gate"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 const ownKeyHint = "create a permission with a key of its own, and link it to the action"
@@ -27,7 +26,7 @@ func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys [
 	if err != nil {
 		return nil, &Problem{err.Error(), "each member that may send the action needs this file"}
 	}
-	var schedules node.Schedules
+	var schedules nodeapi.Schedules
 	if err := api.Call(ctx, "/v1/chain/get_producer_schedule", nil, &schedules); err != nil {
 		return nil, unchecked(err)
 	}
@@ -38,7 +37,7 @@ func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys [
 	}
 	actor, err := authority.Get(ctx, api, spec.Actor)
 	switch {
-	case errors.Is(err, node.ErrNoTable):
+	case errors.Is(err, nodeapi.ErrNoTable):
 		return nil, &Problem{fmt.Sprintf("the chain has no account %s", spec.Actor), "check the permission's account"}
 	case err != nil:
 		return nil, unchecked(err)
@@ -48,7 +47,7 @@ func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys [
 
 func checkNames(spec fsm.ActionSpec) error {
 	for _, name := range []string{spec.Account, spec.Name, spec.Actor, spec.Permission} {
-		if _, err := tx.Name(name).Value(); err != nil {
+		if _, err := nodeapi.Name(name).Value(); err != nil {
 			return &Problem{err.Error(), "check the account, the name and the permission"}
 		}
 	}
@@ -58,7 +57,7 @@ func checkNames(spec fsm.ActionSpec) error {
 	return nil
 }
 
-func scheduledKeys(s node.Schedules) (keys []string) {
+func scheduledKeys(s nodeapi.Schedules) (keys []string) {
 	producers := slices.Concat(s.Active.Producers, s.Pending.Producers)
 	if s.Proposed != nil {
 		producers = append(producers, s.Proposed.Producers...)

@@ -9,7 +9,7 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/fsm"
 	"roundtable/jobs/spec"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Check verifies that this member could send a job's transaction: it checks keys, permissions, links and data as an
@@ -33,7 +33,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	_, notYet := errors.AsType[ending](err)
 	switch refused, isRefusal := errors.AsType[refusedError](err); {
 	case err == nil, notYet:
-	case errors.Is(err, node.ErrDuplicateTransaction): // the chain has just accepted the same actions
+	case errors.Is(err, nodeapi.ErrDuplicateTransaction): // the chain has just accepted the same actions
 	case !isRefusal:
 		return unchecked(err)
 	case refused.Name == "irrelevant_auth_exception" && len(actions) == 1 && len(job.Action.Cosigners) == 0:

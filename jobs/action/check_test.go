@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func jobOf(a fsm.ActionSpec) fsm.JobSpec { return fsm.JobSpec{Kind: fsm.JobAction, Action: a} }
@@ -26,7 +26,7 @@ func TestAnActionThatWasJustSentPassesTheCheck(t *testing.T) {
 	inWorld(t, "duplicate", func(t *testing.T, w *world) {
 		w.before = func(call string) error {
 			if call == "compute" {
-				return &node.APIError{Name: "tx_duplicate", Message: "duplicate transaction"}
+				return &nodeapi.APIError{Name: "tx_duplicate", Message: "duplicate transaction"}
 			}
 			return nil
 		}
@@ -87,13 +87,14 @@ func TestCheck(t *testing.T) {
 		}, "not linked"},
 		{"no link on a node that lists none", func(w *world, _ *spec) {
 			w.account = strings.ReplaceAll(w.account, "linked_actions", "ignored")
-			w.before = failing("compute", 1, &node.APIError{Name: "irrelevant_auth_exception"})
+			w.before = failing("compute", 1, &nodeapi.APIError{Name: "irrelevant_auth_exception"})
 		}, "not linked"},
 		{"another account's authority", func(w *world, _ *spec) {
-			w.before = failing("compute", 1, &node.APIError{Name: "missing_auth_exception", Message: "missing authority of x"})
+			w.before = failing("compute", 1,
+				&nodeapi.APIError{Name: "missing_auth_exception", Message: "missing authority of x"})
 		}, "missing authority of x"},
 		{"no account", func(w *world, _ *spec) {
-			w.before = failing("get_account", 1, &node.APIError{Name: "account_query_exception"})
+			w.before = failing("get_account", 1, &nodeapi.APIError{Name: "account_query_exception"})
 		}, "no account bp"},
 		{"a bad name", func(_ *world, s *spec) { s.Account = "EOSIO" }, "not a name"},
 		{"no such action", func(w *world, s *spec) {

@@ -14,8 +14,7 @@ import (
 	"roundtable/chain/abi"
 	"roundtable/fsm"
 	"roundtable/jobs/runner"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -49,7 +48,7 @@ func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 }
 
 // actions returns an attempt's actions with their data, running the job's program if it has one.
-func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action, error) {
+func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []nodeapi.Action, error) {
 	d, err := r.draft(ctx, job)
 	if err != nil {
 		return d, nil, err
@@ -147,14 +146,14 @@ func requestedEnding(value []byte) (ending, bool) {
 }
 
 // encode returns the packed actions. An action whose data has not been supplied yet is left empty.
-func (d draft) encode() ([]tx.Action, error) {
-	var actions []tx.Action
+func (d draft) encode() ([]nodeapi.Action, error) {
+	var actions []nodeapi.Action
 	size := 0
 	room := maxDataBytes + actionSize + permissionSize
 	for i, spec := range d.specs {
-		a := tx.Action{Account: tx.Name(spec.Account), Name: tx.Name(spec.Name)}
+		a := nodeapi.Action{Account: nodeapi.Name(spec.Account), Name: nodeapi.Name(spec.Name)}
 		for _, s := range spec.Signers() {
-			a.Auth = append(a.Auth, tx.Permission{Actor: tx.Name(s.Actor), Name: tx.Name(s.Permission)})
+			a.Auth = append(a.Auth, nodeapi.Permission{Actor: nodeapi.Name(s.Actor), Name: nodeapi.Name(s.Permission)})
 		}
 		if spec.Data != "" {
 			var err error
@@ -185,7 +184,7 @@ func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Ty
 	}
 	err = s.cfg.Node.Call(ctx, "/v1/chain/get_raw_abi", map[string]string{"account_name": spec.Account}, &answer)
 	switch {
-	case errors.Is(err, node.ErrNoTable):
+	case errors.Is(err, nodeapi.ErrNoTable):
 		return none, &Problem{fmt.Sprintf("the chain has no account %s", spec.Account), hint}
 	case err != nil:
 		return none, unchecked(err)

@@ -24,8 +24,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/private"
 	"roundtable/jobs/runner"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 const blockTime = 500 * time.Millisecond
@@ -242,12 +241,12 @@ func (w *world) produce() {
 // fork replaces the reversible blocks by empty ones.
 func (w *world) fork() { clear(w.blocks[w.head()-w.lag:]) }
 
-func (w *world) Info(ctx context.Context) (info node.Info, err error) {
+func (w *world) Info(ctx context.Context) (info nodeapi.Info, err error) {
 	err = w.call(ctx, "get_info", func() error {
 		lib := w.head() - w.lag - w.behind
-		info = node.Info{
-			ChainID: blockID(0), HeadNum: w.head(), HeadTime: node.Time{Time: w.timeOf(w.head())},
-			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib), LIBTime: node.Time{Time: w.timeOf(lib)},
+		info = nodeapi.Info{
+			ChainID: blockID(0), HeadNum: w.head(), HeadTime: nodeapi.Time{Time: w.timeOf(w.head())},
+			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib), LIBTime: nodeapi.Time{Time: w.timeOf(lib)},
 		}
 		if w.prunesQuickly {
 			info.Earliest = lib
@@ -261,10 +260,10 @@ func (w *world) assertion(call string) error {
 	if w.refusals[call] == "" {
 		return nil
 	}
-	return &node.APIError{Name: "eosio_assert_message_exception", Message: "assertion failure: " + w.refusals[call]}
+	return &nodeapi.APIError{Name: "eosio_assert_message_exception", Message: "assertion failure: " + w.refusals[call]}
 }
 
-func (w *world) ComputeTransaction(ctx context.Context, t node.Transaction) error {
+func (w *world) ComputeTransaction(ctx context.Context, t nodeapi.Transaction) error {
 	if len(t.Signatures) > 0 {
 		w.t.Error("a dry run was signed")
 	}
@@ -276,7 +275,7 @@ func (w *world) ComputeTransaction(ctx context.Context, t node.Transaction) erro
 	})
 }
 
-func (w *world) SendTransaction(ctx context.Context, t node.Transaction) (uint32, error) {
+func (w *world) SendTransaction(ctx context.Context, t nodeapi.Transaction) (uint32, error) {
 	return 0, w.call(ctx, "send", func() error {
 		committed := false
 		for _, j := range w.state.Jobs {
@@ -287,7 +286,7 @@ func (w *world) SendTransaction(ctx context.Context, t node.Transaction) (uint32
 		}
 		w.sent = append(w.sent, t.Packed)
 		if slices.Contains(slices.Concat(append(w.blocks, w.pool)...), t.Packed) {
-			return &node.APIError{Name: "tx_duplicate"}
+			return &nodeapi.APIError{Name: "tx_duplicate"}
 		}
 		err := w.assertion("send")
 		if err == nil && !w.deaf {
@@ -311,7 +310,7 @@ func (w *world) Call(ctx context.Context, path string, in, out any) error {
 		default:
 			num := blockNumber(in)
 			if num == w.missing || num > w.head() || w.prunesQuickly && num <= w.head()-w.lag {
-				return &node.APIError{Name: "unknown_block_exception"}
+				return &nodeapi.APIError{Name: "unknown_block_exception"}
 			}
 			answer = w.blockJSON(num, name == "get_raw_block")
 		}
@@ -327,8 +326,8 @@ func blockNumber(request any) uint32 {
 	return request.(map[string]uint32)["block_num_or_id"]
 }
 
-func (w *world) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, error) {
-	return node.BlockInfo{Num: num, Time: node.Time{Time: w.timeOf(num)}}, nil
+func (w *world) BlockInfo(_ context.Context, num uint32) (nodeapi.BlockInfo, error) {
+	return nodeapi.BlockInfo{Num: num, Time: nodeapi.Time{Time: w.timeOf(num)}}, nil
 }
 
 // blockJSON returns a block, with a stranger's compressed transaction before ours.
@@ -365,7 +364,7 @@ func compressed(packed []byte) (string, []byte) {
 
 // claimABI has the action claim(name owner, string memo$).
 func claimABI() []byte {
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.String("eosio::abi/1.1")
 	p.Raw([]byte{0, 1}) // no alias, one struct
 	p.String("claim")

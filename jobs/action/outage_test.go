@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // restart records a new process of the only member, and the outage if the entry version has that.
@@ -115,23 +115,23 @@ func TestAReloadWithoutABlockLog(t *testing.T) {
 type forkedNode struct {
 	*world
 	last    uint32
-	resumed node.Time
+	resumed nodeapi.Time
 }
 
-func (n forkedNode) Info(ctx context.Context) (node.Info, error) {
+func (n forkedNode) Info(ctx context.Context) (nodeapi.Info, error) {
 	info, err := n.world.Info(ctx)
 	info.HeadNum = n.last + 1
 	info.HeadID = blockID(info.HeadNum)
 	info.HeadTime = n.resumed
 	info.LIBNum = n.last - n.lag
 	info.LIBID = blockID(info.LIBNum)
-	info.LIBTime = node.Time{Time: n.timeOf(info.LIBNum)}
+	info.LIBTime = nodeapi.Time{Time: n.timeOf(info.LIBNum)}
 	return info, err
 }
 
-func (n forkedNode) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+func (n forkedNode) BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	if num > n.last {
-		return node.BlockInfo{Num: num, Time: n.resumed}, nil
+		return nodeapi.BlockInfo{Num: num, Time: n.resumed}, nil
 	}
 	return n.world.BlockInfo(ctx, num)
 }
@@ -149,7 +149,7 @@ func TestAReversibleForkWithoutBlocksInTheSpanProvesNothing(t *testing.T) {
 		w.fireBySchedule()
 		time.Sleep(time.Minute)
 		w.produce()
-		forked.resumed = node.Time{Time: w.timeOf(w.head())}
+		forked.resumed = nodeapi.Time{Time: w.timeOf(w.head())}
 		w.sender = New(Config{Node: forked, Cluster: w, Dir: w.sender.cfg.Dir})
 
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

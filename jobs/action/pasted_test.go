@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestNotYetIgnoresPastedCharacters(t *testing.T) {
@@ -19,7 +19,7 @@ func TestNotYetIgnoresPastedCharacters(t *testing.T) {
 	} {
 		spec := fsm.JobSpec{Kind: fsm.JobAction, Action: testAction()}
 		spec.Action.NotYet = []string{c.part}
-		err := classify(spec, refusedError{&node.APIError{Message: c.message}})
+		err := classify(spec, refusedError{&nodeapi.APIError{Message: c.message}})
 		if _, later := errors.AsType[ending](err); later != c.later {
 			t.Errorf("%+q: got later: %t, want %t", c.part, later, c.later)
 		}

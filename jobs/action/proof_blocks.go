@@ -16,8 +16,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/clock"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // maxProofBlocks limits the search for an action to an hour of blocks.
@@ -84,7 +83,7 @@ func (r *run) searchBlocks(ctx context.Context, job fsm.Job) (searchResult, erro
 // searchNewBlocks searches the part of a span that the node has reached, and updates read. It reads a block when it
 // first appears, to notice an action early, and again once it is irreversible. actionAbsent covers only these blocks.
 func (r *run) searchNewBlocks(
-	ctx context.Context, action fsm.ActionSpec, span Span, info node.Info, read *searchProgress,
+	ctx context.Context, action fsm.ActionSpec, span Span, info nodeapi.Info, read *searchProgress,
 ) (searchResult, error) {
 	first := max(span.First, read.lastIrreversible+1)
 	last := min(span.Last, info.HeadNum)
@@ -95,7 +94,7 @@ func (r *run) searchNewBlocks(
 		}
 		b, err := r.cachedOrFetchedBlock(ctx, num)
 		switch {
-		case errors.Is(err, node.ErrUnknownBlock), errors.Is(err, node.ErrUnknownEndpoint):
+		case errors.Is(err, nodeapi.ErrUnknownBlock), errors.Is(err, nodeapi.ErrUnknownEndpoint):
 			return blocksMissing, nil
 		case err != nil:
 			return "", err
@@ -135,7 +134,7 @@ func mayBeLostTransaction(candidate receipt, action fsm.ActionSpec, state *fsm.S
 		prefixBytes = 4 * fsm.MaxTransaction // a job's action is near the start of the transaction
 	)
 	var variant [2]json.RawMessage // [0, ID] for a deferred transaction, or [1, TRANSACTION]
-	var t node.Transaction
+	var t nodeapi.Transaction
 	if json.Unmarshal(candidate.Trx, &variant) != nil || json.Unmarshal(variant[1], &t) != nil {
 		return string(variant[0]) != deferredTag
 	}
@@ -154,9 +153,9 @@ func mayBeLostTransaction(candidate receipt, action fsm.ActionSpec, state *fsm.S
 
 // packNames returns two Antelope names as they appear next to each other in a packed transaction.
 func packNames(first, second string) []byte {
-	var p tx.Packer
-	p.Name(tx.Name(first))
-	p.Name(tx.Name(second))
+	var p nodeapi.Packer
+	p.Name(nodeapi.Name(first))
+	p.Name(nodeapi.Name(second))
 	packed, _ := p.Bytes() // an invalid name fails the attempt later
 	return packed
 }

@@ -14,8 +14,7 @@ import (
 	"slices"
 
 	"roundtable/fsm"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // contractAssertion is the name of nodeos' error for a check that failed in the contract's own code.
@@ -51,7 +50,7 @@ func hasTokenAmount(a fsm.ActionSpec) bool { return tokenAmountRE.MatchString(a.
 
 // contractRejectsDuplicate reports whether the contract rejects a transaction that contains the actions twice, for
 // another reason than a lack of funds.
-func (r *run) contractRejectsDuplicate(ctx context.Context, info node.Info, actions []tx.Action) (bool, error) {
+func (r *run) contractRejectsDuplicate(ctx context.Context, info nodeapi.Info, actions []nodeapi.Action) (bool, error) {
 	err := r.dryRun(ctx, info, slices.Concat(actions, actions))
 	refusal, refused := errors.AsType[refusedError](err)
 	if !refused {

@@ -12,7 +12,7 @@ import (
 	"roundtable/api/blocktime"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // firstBlockAfterGenesis is the first block that can contain a transaction.
@@ -34,7 +34,7 @@ func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
 	return s.span(ctx, job, info)
 }
 
-func (s *Sender) span(ctx context.Context, job fsm.Job, info node.Info) (Span, error) {
+func (s *Sender) span(ctx context.Context, job fsm.Job, info nodeapi.Info) (Span, error) {
 	state, _ := s.cfg.Cluster.View()
 	span := Span{LogGap: state.LogGapOf(job), First: firstBlockAfterGenesis}
 	if span.Since != 0 {
@@ -64,7 +64,7 @@ type blockBounds struct{ lowest, highest uint32 }
 
 // blockBoundsAt returns bounds on the number of the last block at or before a time (Unix ms). They are equal if the
 // node has that block.
-func (s *Sender) blockBoundsAt(ctx context.Context, info node.Info, at int64) (blockBounds, error) {
+func (s *Sender) blockBoundsAt(ctx context.Context, info nodeapi.Info, at int64) (blockBounds, error) {
 	slot := chain.SlotAt(at)
 	slotsAfterHead := int64(slot) - int64(info.Head().Slot) // negative for a time before the head block
 	ifNoSlotMissed := uint32(max(int64(info.HeadNum)+slotsAfterHead, 1))
@@ -75,7 +75,7 @@ func (s *Sender) blockBoundsAt(ctx context.Context, info node.Info, at int64) (b
 	switch {
 	case errors.Is(err, blocktime.ErrTooEarly):
 		return blockBounds{lowest: ifNoSlotMissed, highest: max(info.Earliest, 1)}, nil
-	case errors.Is(err, node.ErrUnknownBlock):
+	case errors.Is(err, nodeapi.ErrUnknownBlock):
 		return blockBounds{lowest: ifNoSlotMissed, highest: info.HeadNum}, nil
 	}
 	return blockBounds{lowest: found.Block.Num, highest: found.Block.Num}, err
@@ -83,7 +83,7 @@ func (s *Sender) blockBoundsAt(ctx context.Context, info node.Info, at int64) (b
 
 // lastPossibleBlock returns the highest block number that any fork can have reached by a time (Unix ms). Every fork
 // builds on the last irreversible block, and adds at most one block in each slot.
-func lastPossibleBlock(info node.Info, at int64) uint32 {
+func lastPossibleBlock(info nodeapi.Info, at int64) uint32 {
 	if info.LIBTime.IsZero() {
 		return math.MaxUint32
 	}

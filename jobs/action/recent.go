@@ -10,7 +10,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/clock"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -42,13 +42,13 @@ type numberedBlock struct {
 }
 
 // prunesQuickly reports whether a node keeps few blocks. A complete block log starts at block 1 or 2.
-func prunesQuickly(info node.Info) bool {
+func prunesQuickly(info nodeapi.Info) bool {
 	return info.Earliest > 2 && info.Earliest+shortLogBlocks > info.LIBNum
 }
 
 // read fetches missing blocks from the head backwards, and records which have become irreversible. A block that cannot
 // be fetched leaves a gap, which the search reports.
-func (r *blockCache) read(ctx context.Context, info node.Info) {
+func (r *blockCache) read(ctx context.Context, info nodeapi.Info) {
 	if !prunesQuickly(info) {
 		return
 	}

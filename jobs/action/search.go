@@ -14,7 +14,7 @@ import (
 	"slices"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -44,7 +44,7 @@ func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
 
 // advanceTo continues the search up to the last irreversible block. It skips blocks that the node has dropped, and
 // stops at any other unreadable block.
-func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
+func (s *search) advanceTo(ctx context.Context, seen nodeapi.Info) error {
 	if len(s.tx.Packed) < headerSize {
 		return errors.New("the committed transaction is truncated")
 	}
@@ -57,7 +57,7 @@ func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
 		}
 		num := next.searched + 1
 		failure = next.read(ctx, num)
-		if num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
+		if num <= seen.Earliest && errors.Is(failure, nodeapi.ErrUnknownBlock) {
 			resume := min(s.recent.firstAfter(num), max(seen.Earliest, num+1))
 			failure = nil
 			next.firstMissing = cmp.Or(next.firstMissing, num)
@@ -81,9 +81,9 @@ func (s *search) advanceTo(ctx context.Context, seen node.Info) error {
 
 // block holds the fields that we use from get_raw_block and get_block.
 type block struct {
-	Time     node.Time `json:"timestamp"`
-	Previous string    `json:"previous"`
-	Receipts []receipt `json:"transactions"` // nil if the response omits them
+	Time     nodeapi.Time `json:"timestamp"`
+	Previous string       `json:"previous"`
+	Receipts []receipt    `json:"transactions"` // nil if the response omits them
 }
 
 type receipt struct {
@@ -99,7 +99,7 @@ func (s *search) read(ctx context.Context, num uint32) error {
 	switch {
 	case err == nil:
 		found, certain = s.inRawBlock(b)
-	case !errors.Is(err, node.ErrUnknownEndpoint):
+	case !errors.Is(err, nodeapi.ErrUnknownEndpoint):
 		return err
 	}
 	if !certain {
@@ -155,7 +155,7 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 			return false, false
 		}
 		var id string
-		var t node.Transaction
+		var t nodeapi.Transaction
 		switch {
 		case r.Status != executed:
 		case string(variant[0]) == "0" && json.Unmarshal(variant[1], &id) == nil:
@@ -173,7 +173,7 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 }
 
 // packedPrefix decompresses a transaction and returns up to size bytes. It fails if the header is incomplete.
-func packedPrefix(t node.Transaction, size int64) (beginning []byte, ok bool) {
+func packedPrefix(t nodeapi.Transaction, size int64) (beginning []byte, ok bool) {
 	packed, err := hex.DecodeString(t.Packed)
 	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {
 		return nil, false

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/clock"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // expiredError means that a transaction can never take effect, and has been removed from the raft log.
@@ -85,7 +85,7 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 // send submits the committed bytes. The response is never conclusive: an accepted transaction may be lost in a fork,
 // and a rejected one may already have reached another node.
 func (r *run) send(ctx context.Context, d *delivery) {
-	_, err := r.cfg.Node.SendTransaction(ctx, node.Transaction{
+	_, err := r.cfg.Node.SendTransaction(ctx, nodeapi.Transaction{
 		Signatures:  append([]string{d.tx.Signature}, d.tx.Cosignatures...),
 		Compression: "none", Packed: hex.EncodeToString(d.tx.Packed),
 	})
@@ -94,7 +94,7 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	case err == nil:
 		d.refusal = nil
 		r.log("the node has accepted the transaction")
-	case !errors.Is(err, node.ErrDuplicateTransaction) && !errors.Is(err, node.ErrExpiredTransaction):
+	case !errors.Is(err, nodeapi.ErrDuplicateTransaction) && !errors.Is(err, nodeapi.ErrExpiredTransaction):
 		d.refusal = asRefusal(err)
 		r.log("sending the transaction failed: %v", d.refusal)
 	}

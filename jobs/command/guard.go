@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/redact"
 	"roundtable/internal/textfile"
 	"roundtable/jobs/spec"
-	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodelog"
 )
 
 // Guard lists the paths to protect from commands. They are absolute, and need not exist.
@@ -197,7 +197,7 @@ func isKeyFile(path string) bool {
 	text, _ := textfile.Decode(content) // a file that is not text can contain a key too
 	for line := range strings.Lines(string(textfile.Tidy(text))) {
 		line = strings.TrimSpace(line)
-		if line != redact.Hidden && node.Mask(line) == redact.Hidden {
+		if line != redact.Hidden && nodelog.Mask(line) == redact.Hidden {
 			return true
 		}
 	}

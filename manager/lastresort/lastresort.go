@@ -19,7 +19,7 @@ import (
 	"roundtable/internal/logkey"
 	"roundtable/internal/panics"
 	"roundtable/internal/redact"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -29,14 +29,14 @@ const (
 	stepTimeout = 10 * time.Second
 )
 
-// chainAPI is an outside API: a *node.Client.
+// chainAPI is an outside API: a *nodeapi.Client.
 type chainAPI interface {
 	Call(ctx context.Context, path string, in, out any) error
-	Info(ctx context.Context) (node.Info, error)
-	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
-	Schedule(ctx context.Context) (node.Schedules, error)
-	Registration(ctx context.Context, name string) (node.Producer, bool, error)
-	SendTransaction(ctx context.Context, t node.Transaction) (uint32, error)
+	Info(ctx context.Context) (nodeapi.Info, error)
+	BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error)
+	Schedule(ctx context.Context) (nodeapi.Schedules, error)
+	Registration(ctx context.Context, name string) (nodeapi.Producer, bool, error)
+	SendTransaction(ctx context.Context, t nodeapi.Transaction) (uint32, error)
 	Close()
 }
 
@@ -68,7 +68,7 @@ type Switch struct {
 func New(cfg Config) *Switch {
 	s := &Switch{cfg: cfg}
 	s.producer, s.permission, _ = strings.Cut(cfg.Permission, "@")
-	s.connect = func(url string) (chainAPI, error) { return node.NewRemoteClient(url, requestTimeout) }
+	s.connect = func(url string) (chainAPI, error) { return nodeapi.NewRemote(url, requestTimeout) }
 	return s
 }
 

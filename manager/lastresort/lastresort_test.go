@@ -12,7 +12,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/panics"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func expectProblem(t *testing.T, s *Switch, want string) {
@@ -65,7 +65,7 @@ func TestARegistrationBetweenTwoLooksIsRespected(t *testing.T) {
 }
 
 func TestWhatIsNotAMissedRound(t *testing.T) {
-	failWith := func(alter func(*node.Info) error) func(*world, *fakeAPI) {
+	failWith := func(alter func(*nodeapi.Info) error) func(*world, *fakeAPI) {
 		return func(_ *world, a *fakeAPI) { a.alter = alter }
 	}
 	for name, test := range map[string]struct {
@@ -83,13 +83,13 @@ func TestWhatIsNotAMissedRound(t *testing.T) {
 		"not registered":     {func(w *world, _ *fakeAPI) { w.registered = false }, ""},
 		"a fork without us":  {func(w *world, _ *fakeAPI) { w.stuckAt = uint32(len(w.blocks)) }, ""},
 		"a halted chain":     {func(w *world, _ *fakeAPI) { w.produces = nobody }, "the chain has stopped"},
-		"an API that's down": {failWith(func(*node.Info) error { return errors.New("no route") }), "api0: no route"},
-		"another chain":      {failWith(func(i *node.Info) error { i.ChainID = "cd"; return nil }), `the chain "cd"`},
-		"a stale API": {failWith(func(i *node.Info) error {
+		"an API that's down": {failWith(func(*nodeapi.Info) error { return errors.New("no route") }), "api0: no route"},
+		"another chain":      {failWith(func(i *nodeapi.Info) error { i.ChainID = "cd"; return nil }), `the chain "cd"`},
+		"a stale API": {failWith(func(i *nodeapi.Info) error {
 			i.HeadTime.Time = i.HeadTime.Add(-time.Minute)
 			return nil
 		}), "it is behind"},
-		"a head in the future": {failWith(func(i *node.Info) error {
+		"a head in the future": {failWith(func(i *nodeapi.Info) error {
 			i.HeadTime.Time = i.HeadTime.Add(time.Hour)
 			return nil
 		}), "ahead of this machine's clock"},
@@ -118,7 +118,7 @@ func TestTheCountStartsAgain(t *testing.T) {
 			w.set(func() { w.version++; slices.Reverse(w.schedule) })
 		},
 		"after a time without a view": func(w *world, a *fakeAPI) {
-			w.set(func() { a.alter = func(*node.Info) error { return errors.New("down") } })
+			w.set(func() { a.alter = func(*nodeapi.Info) error { return errors.New("down") } })
 			time.Sleep(maxObservationGap + pollInterval)
 			w.set(func() { a.alter = nil })
 		},
@@ -193,7 +193,7 @@ func TestAnAPIThatShowsOurBlocksOverrulesOneThatDoesNot(t *testing.T) {
 func TestOneWorkingAPISuffices(t *testing.T) {
 	inWorld(t, func(w *world) {
 		down, readOnly := w.api(), w.api()
-		down.alter = func(*node.Info) error { return errors.New("down") }
+		down.alter = func(*nodeapi.Info) error { return errors.New("down") }
 		readOnly.refuse = errors.New("forbidden")
 		s := w.start(down, readOnly, w.api())
 		w.produce(allButUs)

@@ -9,8 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/logkey"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -21,7 +20,7 @@ const (
 
 // unregistration is a signed unregprod. The chain executes it at most once, however often it is sent.
 type unregistration struct {
-	node.Transaction
+	nodeapi.Transaction
 	since    chain.Slot // the first of the missed windows that justify sending it
 	accepted bool
 }
@@ -112,15 +111,15 @@ func (s *Switch) sign(ctx context.Context, reporter *watcher, usable []*watcher)
 	if err != nil {
 		return nil, err
 	}
-	var data tx.Packer
-	data.Name(tx.Name(s.producer))
+	var data nodeapi.Packer
+	data.Name(nodeapi.Name(s.producer))
 	packed, err := data.Bytes()
 	if err != nil {
 		return nil, err
 	}
-	signed, err := tx.Sign(reporter.info, txLifetime, key, tx.Action{
+	signed, err := nodeapi.Sign(reporter.info, txLifetime, key, nodeapi.Action{
 		Account: contract, Name: unregprod, Data: packed,
-		Auth: []tx.Permission{{Actor: tx.Name(s.producer), Name: tx.Name(s.permission)}},
+		Auth: []nodeapi.Permission{{Actor: nodeapi.Name(s.producer), Name: nodeapi.Name(s.permission)}},
 	})
 	if err != nil {
 		return nil, err
@@ -132,7 +131,7 @@ func (s *Switch) sign(ctx context.Context, reporter *watcher, usable []*watcher)
 func (s *Switch) deliver(ctx context.Context, usable []*watcher) {
 	p := s.pending
 	errs := forEachWatcher(ctx, usable, func(ctx context.Context, w *watcher) error {
-		if _, err := w.api.SendTransaction(ctx, p.Transaction); !errors.Is(err, node.ErrDuplicateTransaction) {
+		if _, err := w.api.SendTransaction(ctx, p.Transaction); !errors.Is(err, nodeapi.ErrDuplicateTransaction) {
 			return err
 		}
 		return nil

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/api/blocktime"
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -34,7 +34,7 @@ type watcher struct {
 
 	// The last view of the chain.
 	seen       time.Time
-	info       node.Info
+	info       nodeapi.Info
 	registered bool
 	version    uint32
 	schedule   []string
@@ -93,7 +93,7 @@ func (w *watcher) observe(ctx context.Context) error {
 }
 
 // currentInfo returns get_info, unless the API serves another chain or its head is not current.
-func (w *watcher) currentInfo(ctx context.Context) (node.Info, error) {
+func (w *watcher) currentInfo(ctx context.Context) (nodeapi.Info, error) {
 	info, err := w.api.Info(ctx)
 	switch age := w.now().Sub(info.HeadTime.Time).Round(time.Second); {
 	case err != nil:
@@ -133,7 +133,7 @@ func (w *watcher) countMissed(ctx context.Context) error {
 	return nil
 }
 
-func (w *watcher) lastBlockUpTo(ctx context.Context, slot chain.Slot) (node.BlockInfo, error) {
+func (w *watcher) lastBlockUpTo(ctx context.Context, slot chain.Slot) (nodeapi.BlockInfo, error) {
 	found, err := blocktime.Search(ctx, w.api, w.info, min(slot, w.info.Head().Slot))
 	return found.Block, err
 }

@@ -18,7 +18,7 @@ import (
 	"roundtable/chain"
 	"roundtable/chain/k1"
 	"roundtable/config"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -34,7 +34,7 @@ type world struct {
 	key *k1.PrivateKey
 
 	mu         sync.Mutex
-	blocks     []node.BlockInfo
+	blocks     []nodeapi.BlockInfo
 	slot       chain.Slot // blocks is complete up to here
 	schedule   []string
 	version    uint32
@@ -82,8 +82,8 @@ func (w *world) set(f func()) {
 	for now := chain.SlotAt(time.Now().UnixMilli()); w.slot < now; {
 		w.slot++
 		if producer := w.schedule[w.slot.Owner(len(w.schedule))]; w.produces(producer, w.slot) {
-			at := node.Time{Time: time.UnixMilli(w.slot.UnixMilli())}
-			w.blocks = append(w.blocks, node.BlockInfo{Num: uint32(len(w.blocks) + 1), Time: at, Producer: producer})
+			at := nodeapi.Time{Time: time.UnixMilli(w.slot.UnixMilli())}
+			w.blocks = append(w.blocks, nodeapi.BlockInfo{Num: uint32(len(w.blocks) + 1), Time: at, Producer: producer})
 		}
 	}
 	f()
@@ -132,20 +132,20 @@ func (w *world) start(apis ...*fakeAPI) *Switch {
 // fakeAPI serves a world. Its fields are guarded by the world's lock.
 type fakeAPI struct {
 	*world
-	alter  func(*node.Info) error // if set, it is applied to get_info
-	refuse error                  // the answer to transactions
-	drops  bool                   // it accepts transactions and loses them
-	sent   []node.Transaction
+	alter  func(*nodeapi.Info) error // if set, it is applied to get_info
+	refuse error                     // the answer to transactions
+	drops  bool                      // it accepts transactions and loses them
+	sent   []nodeapi.Transaction
 }
 
 func (w *world) api() *fakeAPI { return &fakeAPI{world: w} }
 
 func (a *fakeAPI) Close() {}
 
-func (a *fakeAPI) Info(context.Context) (info node.Info, err error) {
+func (a *fakeAPI) Info(context.Context) (info nodeapi.Info, err error) {
 	a.set(func() {
 		head := a.blocks[len(a.blocks)-1]
-		info = node.Info{
+		info = nodeapi.Info{
 			ChainID: chainID, HeadNum: head.Num, HeadTime: head.Time, HeadProducer: head.Producer,
 			LIBNum: head.Num - uint32(a.lag), LIBID: chainID, Earliest: 1,
 		}
@@ -159,22 +159,22 @@ func (a *fakeAPI) Info(context.Context) (info node.Info, err error) {
 	return info, err
 }
 
-func (a *fakeAPI) BlockInfo(_ context.Context, num uint32) (b node.BlockInfo, err error) {
+func (a *fakeAPI) BlockInfo(_ context.Context, num uint32) (b nodeapi.BlockInfo, err error) {
 	a.set(func() { b = a.blocks[num-1] })
 	return b, nil
 }
 
-func (a *fakeAPI) Schedule(context.Context) (s node.Schedules, err error) {
+func (a *fakeAPI) Schedule(context.Context) (s nodeapi.Schedules, err error) {
 	a.set(func() {
 		s.Active.Version = a.version
 		for _, name := range a.schedule {
-			s.Active.Producers = append(s.Active.Producers, node.Producer{Name: name})
+			s.Active.Producers = append(s.Active.Producers, nodeapi.Producer{Name: name})
 		}
 	})
 	return s, nil
 }
 
-func (a *fakeAPI) Registration(context.Context, string) (p node.Producer, found bool, err error) {
+func (a *fakeAPI) Registration(context.Context, string) (p nodeapi.Producer, found bool, err error) {
 	a.set(func() { found = a.registered })
 	return p, found, nil
 }
@@ -186,14 +186,14 @@ func (a *fakeAPI) Call(_ context.Context, path string, _, out any) (err error) {
 	return err
 }
 
-func (a *fakeAPI) SendTransaction(_ context.Context, t node.Transaction) (_ uint32, err error) {
+func (a *fakeAPI) SendTransaction(_ context.Context, t nodeapi.Transaction) (_ uint32, err error) {
 	a.set(func() {
 		a.sent = append(a.sent, t)
 		switch _, known := a.executed[t.ID]; {
 		case a.refuse != nil || a.drops:
 			err = a.refuse
 		case known:
-			err = &node.APIError{Name: "tx_duplicate"}
+			err = &nodeapi.APIError{Name: "tx_duplicate"}
 		default:
 			a.executed[t.ID], a.registered = a.slot, false
 		}

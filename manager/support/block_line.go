@@ -2,7 +2,7 @@ package support
 
 import (
 	"roundtable/api/wire"
-	"roundtable/node"
+	"roundtable/node/nodelog"
 )
 
 // nodeos logs a line for each block, two a second, so whatever keeps or shows a member's log must treat those lines
@@ -13,6 +13,6 @@ func IsBlockLine(l wire.LogLine) bool {
 	if l.Source != wire.SourceNodeos {
 		return false
 	}
-	e, ok := node.ParseEvent(l.Message)
-	return ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived)
+	e, ok := nodelog.ParseEvent(l.Message)
+	return ok && (e.Kind == nodelog.EventProduced || e.Kind == nodelog.EventReceived)
 }

@@ -6,6 +6,7 @@ import (
 
 	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 )
 
 // Local adapts the local node to the Node interface.
@@ -32,7 +33,7 @@ func (l *ownNode) Since() time.Time {
 	return time.Time{}
 }
 
-func (l *ownNode) Connections(ctx context.Context) ([]node.Connection, error) {
+func (l *ownNode) Connections(ctx context.Context) ([]nodeapi.Connection, error) {
 	return l.Client.Connections(ctx)
 }
 

@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/panics"
 	"roundtable/internal/redact"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Our own nodes cannot tell whether the rest of the network sees their blocks. This file asks chain APIs outside the
@@ -56,9 +56,9 @@ func (w *OutsideWatcher) Run(ctx context.Context, c OutsideCluster) {
 	if len(w.urls) == 0 {
 		return
 	}
-	var clients []*node.Client
+	var clients []*nodeapi.Client
 	for _, api := range w.urls {
-		client, err := node.NewRemoteClient(api, requestTimeout)
+		client, err := nodeapi.NewRemote(api, requestTimeout)
 		if err != nil {
 			w.latest.Store(&pollSummary{problem: err})
 			return
@@ -91,7 +91,7 @@ func bestHead(s *fsm.State, peers map[string]health.Peer) chain.Block {
 	return best
 }
 
-func (w *OutsideWatcher) poll(ctx context.Context, clients []*node.Client, chainID string, sample chain.Block) {
+func (w *OutsideWatcher) poll(ctx context.Context, clients []*nodeapi.Client, chainID string, sample chain.Block) {
 	answers := make([]answer, len(clients))
 	var wg sync.WaitGroup
 	for i, client := range clients {
@@ -115,7 +115,7 @@ type answer struct {
 	found, missing bool
 }
 
-func (w *OutsideWatcher) ask(ctx context.Context, api *node.Client, chainID string, sample chain.Block) answer {
+func (w *OutsideWatcher) ask(ctx context.Context, api *nodeapi.Client, chainID string, sample chain.Block) answer {
 	info, err := api.Info(ctx)
 	age := w.now().Sub(info.HeadTime.Time)
 	switch {

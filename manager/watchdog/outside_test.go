@@ -11,7 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestWhatTheAPIsSay(t *testing.T) {
@@ -36,11 +36,11 @@ func TestWhatTheAPIsSay(t *testing.T) {
 		"too long":           {bodies: []string{strings.Repeat(" ", 2<<20) + good}},
 	} {
 		w := NewOutsideWatcher(nil, func() time.Time { return now })
-		var clients []*node.Client
+		var clients []*nodeapi.Client
 		for _, body := range c.bodies {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
 			t.Cleanup(server.Close)
-			client, err := node.NewRemoteClient(server.URL, time.Minute)
+			client, err := nodeapi.NewRemote(server.URL, time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -60,12 +60,12 @@ func TestAnErrorHidesTheKeyInAURL(t *testing.T) {
 		http.Error(w, "no route "+r.URL.Path, http.StatusNotFound)
 	}))
 	w := NewOutsideWatcher([]string{server.URL + "/s3cr3t"}, time.Now)
-	client, err := node.NewRemoteClient(w.urls[0], time.Minute)
+	client, err := nodeapi.NewRemote(w.urls[0], time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the server repeats the path, and is then down
-		w.poll(t.Context(), []*node.Client{client}, "c", chain.Block{})
+		w.poll(t.Context(), []*nodeapi.Client{client}, "c", chain.Block{})
 		if got := w.latest.Load().problem; got == nil || strings.Contains(got.Error(), "s3cr3t") {
 			t.Errorf("got %v, want an error without the key", got)
 		}

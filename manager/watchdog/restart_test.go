@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestOnlyARestartThatTookPlaceCounts(t *testing.T) {
@@ -79,7 +79,7 @@ func TestRefusedRestartsBackOff(t *testing.T) {
 func TestARefusedHandoffIsRepeatedSoon(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "a", "alice")
-	w.view.DB = node.DBSize{Size: 1 << 30, Free: 128 << 20}
+	w.view.DB = nodeapi.DBSize{Size: 1 << 30, Free: 128 << 20}
 	var seconds []int
 	w.Handoff = func(context.Context, string, string, string) (uint64, error) {
 		seconds = append(seconds, int(w.now.Sub(start).Seconds()))

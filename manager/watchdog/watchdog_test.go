@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // world is a cluster of a, whose watchdog is tested, b and c, at a moment that the test moves on.
@@ -117,10 +118,10 @@ func (*world) describeState() health.LowSpace { return health.LowSpace{} }
 
 func (w *world) Spaces() []node.Space { return w.spaces }
 
-func (w *world) Connections(context.Context) ([]node.Connection, error) {
-	peer := node.Connection{Peer: "peer:9876", Open: true}
+func (w *world) Connections(context.Context) ([]nodeapi.Connection, error) {
+	peer := nodeapi.Connection{Peer: "peer:9876", Open: true}
 	peer.Handshake.Generation = 1
-	return []node.Connection{peer, {Peer: "dead:9876"}}, nil
+	return []nodeapi.Connection{peer, {Peer: "dead:9876"}}, nil
 }
 
 func (w *world) Connect(_ context.Context, addr string) error {
@@ -333,7 +334,7 @@ func TestStateDatabase(t *testing.T) {
 	t.Parallel()
 	for left, want := range map[uint64]string{0: "tight", 5: "tight", 30: "soon", 200: ""} { // MiB of 1024
 		w := newWorld(t, "a", "alice")
-		w.view.DB = node.DBSize{Size: 1 << 30, Free: (128 + left) << 20}
+		w.view.DB = nodeapi.DBSize{Size: 1 << 30, Free: (128 + left) << 20}
 		w.watchSpace(t.Context())
 		got := ""
 		for _, r := range w.Seen().Rooms {

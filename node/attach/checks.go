@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 // survey is what one pass of the checks has found on the host. The "current" node is the one that the move would stop:
@@ -18,10 +18,10 @@ import (
 type survey struct {
 	state     State // zero if there is no manager yet, or it does not answer
 	old       []oldNode
-	api       Endpoint        // of the current node
-	chainID   string          // empty if the current node does not answer
-	schedules *node.Schedules // nil if it does not answer
-	setup     oldSetup        // what the old node would start with; only for detach
+	api       Endpoint           // of the current node
+	chainID   string             // empty if the current node does not answer
+	schedules *nodeapi.Schedules // nil if it does not answer
+	setup     oldSetup           // what the old node would start with; only for detach
 }
 
 func (m *move) detaching() bool { return m.command == "detach" }
@@ -280,7 +280,7 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 	setup := now.setup
 	required, unanswered := m.requiredKeys(ctx, now, setup.accounts)
 	signsWith := func(key string) bool {
-		isRequired := slices.ContainsFunc(required, func(p node.Producer) bool {
+		isRequired := slices.ContainsFunc(required, func(p nodeapi.Producer) bool {
 			return slices.ContainsFunc(p.Keys, func(listed string) bool { return canonicalKey(listed) == key })
 		})
 		return m.oldSigns && (isRequired || len(required) == 0)
@@ -312,7 +312,7 @@ func (m *move) checkKeys(ctx context.Context, now *survey) error {
 
 // requiredKeys returns the accounts' entries in the schedules, and the registrations of those that are in none.
 // With an error, it returns those that it could read.
-func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string) (all []node.Producer, failure error) {
+func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string) (all []nodeapi.Producer, failure error) {
 	for _, account := range accounts {
 		scheduled := entries(now.schedules, []string{account})
 		for _, e := range scheduled {
@@ -322,7 +322,7 @@ func (m *move) requiredKeys(ctx context.Context, now *survey, accounts []string)
 			continue
 		}
 		// A chain without a system contract has no registrations.
-		registered, err := query(ctx, m.host, now.api, func(api nodeAPI, ctx context.Context) ([]node.Producer, error) {
+		registered, err := query(ctx, m.host, now.api, func(api nodeAPI, ctx context.Context) ([]nodeapi.Producer, error) {
 			return registrations(ctx, api, []string{account})
 		})
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/chain/nodeargs"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // planDetach returns the lines of the question, or the refusal.
@@ -503,8 +503,8 @@ func TestOnlyTheKeosdOfARequiredKeyMatters(t *testing.T) {
 	for key, want := range map[string]string{m.key(0): "", m.key(1): "its keosd does not have"} {
 		setup, err := m.system.readOldSetup(t.Context(), r)
 		must(t, err)
-		now := &survey{setup: setup, schedules: &node.Schedules{}}
-		now.schedules.Active.Producers = []node.Producer{{Name: "mybp", Threshold: 1, Keys: []string{key}}}
+		now := &survey{setup: setup, schedules: &nodeapi.Schedules{}}
+		now.schedules.Active.Producers = []nodeapi.Producer{{Name: "mybp", Threshold: 1, Keys: []string{key}}}
 		s := &Steps{System: m.system, Say: t.Logf}
 		wantRefusal(t, m.symbolic(key), s.newMove(r, "detach").checkKeys(t.Context(), now), want)
 	}

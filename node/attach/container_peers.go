@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"roundtable/internal/netutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Containers that share a network reach each other by names and addresses that end with the container.
 
 // lastingConnections returns the old node's connections, without the callers that could not reach the member's node.
-func (p *Plan) lastingConnections(all []node.Connection) []node.Connection {
-	return slices.DeleteFunc(slices.Clone(all), func(c node.Connection) bool {
+func (p *Plan) lastingConnections(all []nodeapi.Connection) []nodeapi.Connection {
+	return slices.DeleteFunc(slices.Clone(all), func(c nodeapi.Connection) bool {
 		isCaller := c.Peer == ""
 		return isCaller && p.Node.Isolated && (!p.p2pPublished || p.container.isNeighbor(c.RemoteIP))
 	})

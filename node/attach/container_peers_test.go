@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // peerHost is a machine whose node has the given connections, and which reaches only the port 9877 of its own.
@@ -26,19 +26,19 @@ func (peerHost) reach(_ context.Context, address string) error {
 
 type peerAPI struct {
 	nodeAPI
-	all []node.Connection // nil if it has no net API
+	all []nodeapi.Connection // nil if it has no net API
 }
 
 func (peerAPI) Close() {}
 
-func (a peerAPI) Connections(context.Context) ([]node.Connection, error) {
+func (a peerAPI) Connections(context.Context) ([]nodeapi.Connection, error) {
 	if a.all == nil {
 		return nil, errNoAPI
 	}
 	return a.all, nil
 }
 
-func (m *machine) moveWithConnections(r *Record, command string, all ...node.Connection) *move {
+func (m *machine) moveWithConnections(r *Record, command string, all ...nodeapi.Connection) *move {
 	for i := range all {
 		all[i].Open = true
 		all[i].Handshake.Generation = 1
@@ -65,13 +65,13 @@ func TestAttachCountsNoCallerThatLosesTheContainer(t *testing.T) {
 			p.container.NetworkSettings.Networks = map[string]network{
 				"chain": {IPAddress: "172.18.0.2", IPPrefixLen: 16, Gateway: "172.18.0.1"},
 			}
-			var callers []node.Connection
+			var callers []nodeapi.Connection
 			if c.caller != "" {
-				callers = append(callers, node.Connection{RemoteIP: c.caller})
+				callers = append(callers, nodeapi.Connection{RemoteIP: c.caller})
 			}
 			attach := m.moveWithConnections(p.record, "attach", callers...)
 			attach.plan = p
-			wantRefusal(t, name, attach.checkPeers(t.Context(), &survey{schedules: &node.Schedules{}}), c.want)
+			wantRefusal(t, name, attach.checkPeers(t.Context(), &survey{schedules: &nodeapi.Schedules{}}), c.want)
 		})
 	}
 }
@@ -126,7 +126,7 @@ func TestDetachKnowsThePeersOfAContainerByItsNames(t *testing.T) {
 		m := newMachine(t, containerINI)
 		m.system.Run = engine.run
 		r := &Record{Owner: Owner{Engine: "docker", Container: "1"}, Data: m.dir + "/data"}
-		detach := m.moveWithConnections(r, "detach", node.Connection{Peer: memberPeer})
+		detach := m.moveWithConnections(r, "detach", nodeapi.Connection{Peer: memberPeer})
 		now := &survey{api: Endpoint{Address: "managed"}, setup: oldSetup{peers: []string{peer}}}
 		wantRefusal(t, peer, detach.checkPeers(t.Context(), now), want)
 	}

@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 const (
@@ -21,8 +22,8 @@ const (
 	logTailBytes   = 16 << 20         // how many bytes at the end of its log are searched
 )
 
-func (e Endpoint) dial() (*node.Client, error) {
-	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
+func (e Endpoint) dial() (*nodeapi.Client, error) {
+	return nodeapi.New(nodeapi.Config{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
 }
 
 // observe collects the evidence on whether the old node is producing. It does not look at keys.
@@ -113,7 +114,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 // lastBlock looks for a block that one of the accounts produced at or after since.
 func lastBlock(
 	ctx context.Context, c nodeAPI, head uint32, accounts []string, since time.Time,
-) (node.BlockInfo, answer) {
+) (nodeapi.BlockInfo, answer) {
 	const stride = chain.WindowSlots / 3 // samples every window that is at least a third full
 	for num := int64(head); num > 1; num -= stride {
 		switch block, err := c.BlockInfo(ctx, uint32(num)); {
@@ -125,12 +126,12 @@ func lastBlock(
 			return block, yes
 		}
 	}
-	return node.BlockInfo{}, no
+	return nodeapi.BlockInfo{}, no
 }
 
 // registrations returns the rows that the system contract's producers table has for the accounts. With an error, it
 // returns those that it could read.
-func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []node.Producer, failure error) {
+func registrations(ctx context.Context, c nodeAPI, accounts []string) (all []nodeapi.Producer, failure error) {
 	for _, account := range accounts {
 		registered, found, err := c.Registration(ctx, account)
 		failure = cmp.Or(failure, err)
@@ -161,10 +162,10 @@ func readLog(ctx context.Context, s *System, n *running.Node) []byte {
 }
 
 // producedLocally reports whether a node's log shows that it produced a block (yes) or received it (no).
-func producedLocally(log []byte, block node.BlockInfo) answer {
+func producedLocally(log []byte, block nodeapi.BlockInfo) answer {
 	for e := range blockEvents(log) {
 		if e.Block.Num == block.Num && chain.SameID(e.Block.ID, block.ID) {
-			return answerOf(e.Kind == node.EventProduced)
+			return answerOf(e.Kind == nodelog.EventProduced)
 		}
 	}
 	return unknown
@@ -172,10 +173,10 @@ func producedLocally(log []byte, block node.BlockInfo) answer {
 
 // producedSince reports whether a log shows a block produced after since.
 func producedSince(log []byte, since time.Time) bool {
-	return loggedSince(log, node.EventProduced, since)
+	return loggedSince(log, nodelog.EventProduced, since)
 }
 
-func loggedSince(log []byte, kind node.EventKind, since time.Time) bool {
+func loggedSince(log []byte, kind nodelog.EventKind, since time.Time) bool {
 	for e := range blockEvents(log) {
 		if e.Kind == kind && e.Block.Slot.UnixMilli() > since.UnixMilli() {
 			return true
@@ -185,11 +186,11 @@ func loggedSince(log []byte, kind node.EventKind, since time.Time) bool {
 }
 
 // blockEvents yields the blocks that a log shows as produced or received.
-func blockEvents(log []byte) iter.Seq[node.Event] {
-	return func(yield func(node.Event) bool) {
+func blockEvents(log []byte) iter.Seq[nodelog.Event] {
+	return func(yield func(nodelog.Event) bool) {
 		for line := range bytes.Lines(log) {
-			e, ok := node.ParseEvent(string(line))
-			if ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived) && !yield(e) {
+			e, ok := nodelog.ParseEvent(string(line))
+			if ok && (e.Kind == nodelog.EventProduced || e.Kind == nodelog.EventReceived) && !yield(e) {
 				return
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 // System gives attach access to the local machine.
@@ -48,13 +49,13 @@ type host interface {
 	reach(ctx context.Context, address string) error
 }
 
-// nodeAPI is the part of node.Client that the steps use.
+// nodeAPI is the part of nodeapi.Client that the steps use.
 type nodeAPI interface {
-	Info(ctx context.Context) (node.Info, error)
-	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
-	Schedule(ctx context.Context) (node.Schedules, error)
-	Registration(ctx context.Context, account string) (p node.Producer, found bool, err error)
-	Connections(ctx context.Context) ([]node.Connection, error)
+	Info(ctx context.Context) (nodeapi.Info, error)
+	BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error)
+	Schedule(ctx context.Context) (nodeapi.Schedules, error)
+	Registration(ctx context.Context, account string) (p nodeapi.Producer, found bool, err error)
+	Connections(ctx context.Context) ([]nodeapi.Connection, error)
 	Paused(ctx context.Context) (bool, error)
 	Resume(ctx context.Context) error
 	Close()

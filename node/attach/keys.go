@@ -10,8 +10,8 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/internal/redact"
 	"roundtable/internal/textfile"
-	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
 )
 
 // developmentKey is the key that nodeos signs with if it has no signature-provider.
@@ -114,7 +114,7 @@ func (p *Plan) checkKeys(accounts []string) error {
 
 // CheckKeys returns a *Problem if these public keys cannot sign for one of the accounts, according to the schedules
 // (which may be nil) or the registrations.
-func CheckKeys(keys, accounts []string, schedules *node.Schedules, registered []node.Producer) error {
+func CheckKeys(keys, accounts []string, schedules *nodeapi.Schedules, registered []nodeapi.Producer) error {
 	for _, e := range entries(schedules, accounts) {
 		if !hasKey(e.Producer, keys) {
 			return &Problem{
@@ -200,13 +200,13 @@ func (p *Plan) recheckKeys(ctx context.Context, now *survey) error {
 }
 
 // matchRegistrations records whether the old node has the registered key of each of its accounts, if all are registered.
-func (e *evidence) matchRegistrations(registered []node.Producer) {
-	own := slices.DeleteFunc(slices.Clone(registered), func(r node.Producer) bool { return !slices.Contains(e.accounts, r.Name) })
+func (e *evidence) matchRegistrations(registered []nodeapi.Producer) {
+	own := slices.DeleteFunc(slices.Clone(registered), func(r nodeapi.Producer) bool { return !slices.Contains(e.accounts, r.Name) })
 	isUnregistered := func(account string) bool {
-		return !slices.ContainsFunc(own, func(r node.Producer) bool { return r.Name == account })
+		return !slices.ContainsFunc(own, func(r nodeapi.Producer) bool { return r.Name == account })
 	}
 	if len(own) == 0 || slices.ContainsFunc(e.accounts, isUnregistered) {
 		return
 	}
-	e.registered = answerOf(!slices.ContainsFunc(own, func(r node.Producer) bool { return !hasKey(r, e.keys) }))
+	e.registered = answerOf(!slices.ContainsFunc(own, func(r nodeapi.Producer) bool { return !hasKey(r, e.keys) }))
 }

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/textutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -36,9 +36,9 @@ type move struct {
 	undone      stepSet      // the undos that have begun; a fallback redoes only these
 	release     func()       // ends the reservation of the data; nil if there is none
 
-	schedules *node.Schedules // as of the latest check that could read them
-	notes     []string        // findings of the checks that are no reason to refuse
-	planning  bool            // the notes are for the question, so they are not printed
+	schedules *nodeapi.Schedules // as of the latest check that could read them
+	notes     []string           // findings of the checks that are no reason to refuse
+	planning  bool               // the notes are for the question, so they are not printed
 
 	keep         bool // detach leaves production with the other members
 	lastResort   bool // the old node has failed, so a ready node on any member is enough

@@ -12,8 +12,8 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/textfile"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 // oldNode is one of the old node's processes.
@@ -166,7 +166,7 @@ type keyMatch struct {
 	missingKeys []string // a scheduled authority's keys, if the node has none of them
 }
 
-func compareKeys(s node.Schedules, accounts, keys []string) keyMatch {
+func compareKeys(s nodeapi.Schedules, accounts, keys []string) keyMatch {
 	result := keyMatch{complete: true}
 	for _, p := range entries(&s, accounts) {
 		have := 0

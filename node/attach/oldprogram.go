@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/proc"
 	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/trial"
 )
 
 // Upgrading the cluster does not upgrade the old node's binary, so detach may return to a different version.
@@ -177,7 +178,7 @@ func canReadState(ctx context.Context, home string, reader, writer node.Program)
 	writer.Home = home
 	ctx, cancel := context.WithTimeout(ctx, stateTrialTimeout)
 	defer cancel()
-	return node.ReadsState(ctx, node.TrialConfig{Program: writer}, reader)
+	return trial.ReadsState(ctx, trial.Config{Program: writer}, reader)
 }
 
 // executable returns a path to a node's running binary, even if a package has since replaced it.

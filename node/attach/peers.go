@@ -10,7 +10,7 @@ import (
 
 	"roundtable/chain/nodeargs"
 	"roundtable/internal/netutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // checkPeers makes sure that the next node would receive blocks: one of its peers accepts connections, or a node
@@ -141,21 +141,21 @@ func (m *move) keepsP2PPort(setup oldSetup) bool {
 }
 
 // connections returns a node's established connections that carry blocks.
-func (m *move) connections(ctx context.Context, api Endpoint) ([]node.Connection, error) {
+func (m *move) connections(ctx context.Context, api Endpoint) ([]nodeapi.Connection, error) {
 	all, err := query(ctx, m.host, api, nodeAPI.Connections)
-	return slices.DeleteFunc(all, func(c node.Connection) bool { return !c.Connected() || c.TransactionsOnly }), err
+	return slices.DeleteFunc(all, func(c nodeapi.Connection) bool { return !c.Connected() || c.TransactionsOnly }), err
 }
 
 // hasOutsideCaller reports whether one of the connections was opened by a node that is not among the members.
-func hasOutsideCaller(ctx context.Context, connections []node.Connection, members []string) bool {
-	callers := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer != "" })
+func hasOutsideCaller(ctx context.Context, connections []nodeapi.Connection, members []string) bool {
+	callers := slices.DeleteFunc(slices.Clone(connections), func(c nodeapi.Connection) bool { return c.Peer != "" })
 	if len(callers) == 0 || len(members) == 0 {
 		return len(callers) > 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	names := netutil.Lookup(ctx, members...)
-	return slices.ContainsFunc(callers, func(c node.Connection) bool {
+	return slices.ContainsFunc(callers, func(c nodeapi.Connection) bool {
 		_, port, _ := netutil.SplitAddress(c.Address())
 		return !names.Contains(members, c.Address()) && !names.Contains(members, net.JoinHostPort(c.RemoteIP, port))
 	})

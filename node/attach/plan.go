@@ -22,6 +22,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach/running"
 	"roundtable/node/finalizer"
+	"roundtable/node/nodeapi"
 )
 
 // Options are the operator's choices, from the command line.
@@ -69,12 +70,12 @@ type Plan struct {
 
 	groups     []int // the old node's supplementary groups
 	api        apiEndpoints
-	info       node.Info
+	info       nodeapi.Info
 	evidence   evidence
 	verdict    verdict
-	role       string          // Options.Role
-	registered []node.Producer // the system contract's entries for Producers
-	cachedLog  []byte          // the tail of the old node's log, cached during observe
+	role       string             // Options.Role
+	registered []nodeapi.Producer // the system contract's entries for Producers
+	cachedLog  []byte             // the tail of the old node's log, cached during observe
 
 	config       []byte            // the old config.ini
 	features     map[string][]byte // the files in its protocol-features-dir

@@ -13,6 +13,7 @@ import (
 	"roundtable/internal/child"
 	"roundtable/internal/fsutil"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // runNodeos runs nodeos as the node's user, with an option such as --help that only prints.
@@ -31,7 +32,7 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 
 // checkGate tests nodeos against a signing gate, running as the node's user.
 func (p *Plan) checkGate(ctx context.Context) error {
-	tempHome, err := node.MakeTrialDir(p.trialPlaces()...) // stands in for the home, which does not exist yet
+	tempHome, err := trial.MakeDir(p.trialPlaces()...) // stands in for the home, which does not exist yet
 	if err != nil {
 		return err
 	}
@@ -42,7 +43,7 @@ func (p *Plan) checkGate(ctx context.Context) error {
 		}
 	}
 	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
-		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: tempHome})
+		warnings, err := trial.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: tempHome})
 		for _, warning := range warnings {
 			addPlanLine(&p.trialResults, "warning: %s: %s", p.Program, warning)
 		}

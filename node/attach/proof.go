@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -130,7 +130,7 @@ func (m *move) latestOwnBlock(ctx context.Context, e Endpoint, since chain.Slot)
 	slot, err := query(ctx, m.host, e, func(api nodeAPI, ctx context.Context) (chain.Slot, error) {
 		info, err := api.Info(ctx)
 		for num := info.HeadNum; err == nil && num > max(info.Earliest, 1); num-- {
-			var b node.BlockInfo
+			var b nodeapi.BlockInfo
 			if b, err = api.BlockInfo(ctx, num); err != nil || b.Block().Slot <= since {
 				break
 			} else if m.round.ours(b.Producer) {

@@ -16,6 +16,8 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/node"
+	"roundtable/node/nodelog"
+	"roundtable/node/trial"
 )
 
 // trialTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
@@ -35,11 +37,11 @@ func (p *Plan) trialRun(ctx context.Context, s *System) error {
 	if sandbox != nil {
 		where += " in the sandbox of " + p.record.unit()
 	}
-	err = runUntilAPIAnswers(ctx, node.Temporary{
+	err = runUntilAPIAnswers(ctx, trial.Spec{
 		Program: node.Program{Path: p.Program, Args: p.Settings.Args}, Places: p.trialPlaces(), Configure: p.trialSetup,
-		Wrap: func(dir string, command []string) (node.Wrapper, error) {
+		Wrap: func(dir string, command []string) (trial.Wrapper, error) {
 			if err := p.prepareTrial(dir, command); err != nil {
-				return node.Wrapper{}, err
+				return trial.Wrapper{}, err
 			}
 			return p.trialWrapper(ctx, s, dir, sandbox), nil
 		},
@@ -117,21 +119,21 @@ func (p *Plan) trialPlaces() []string {
 	if parent == instance.HomesDir { // the unit hides that folder too
 		parent = filepath.Dir(parent)
 	}
-	fallbacks := node.TrialPlaces("")
+	fallbacks := trial.Places("")
 	if p.service != nil { // the unit hides all the usual temporary folders
 		fallbacks = []string{"/opt"}
 	}
 	return append([]string{fsutil.NearestExisting(parent)}, fallbacks...)
 }
 
-// trialSetup implements node.Temporary.Configure.
-func (p *Plan) trialSetup(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+// trialSetup implements trial.Spec.Configure.
+func (p *Plan) trialSetup(_ string, freeAddress func() string) (trial.Setup, error) {
 	config, address, err := p.trialConfig(freeAddress)
 	files := map[string][]byte{"config.ini": config}
 	for name, text := range p.features {
 		files[filepath.Join(featuresDir, name)] = text
 	}
-	return node.TemporarySetup{Files: files, API: address}, err
+	return trial.Setup{Files: files, API: address}, err
 }
 
 // trialScriptName is the script in a trial run's folder that starts nodeos.
@@ -179,20 +181,20 @@ func (p *Plan) trialScript(dir string, command []string) string {
 }
 
 // trialWrapper returns the command that runs the start script as the node's user, and in the sandbox if there is one.
-func (p *Plan) trialWrapper(ctx context.Context, s *System, dir string, sandbox []directive) node.Wrapper {
+func (p *Plan) trialWrapper(ctx context.Context, s *System, dir string, sandbox []directive) trial.Wrapper {
 	script := filepath.Join(dir, trialScriptName)
 	if sandbox == nil {
-		return node.Wrapper{Command: []string{"/bin/sh", script}, User: credential(p.Node.UID, p.Node.GID, p.unit.groups)}
+		return trial.Wrapper{Command: []string{"/bin/sh", script}, User: credential(p.Node.UID, p.Node.GID, p.unit.groups)}
 	}
 	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
 	options := transientUnit(slices.Concat(sandbox, []directive{
 		{"ReadWritePaths", quoted(dir)}, {"KillSignal", "SIGKILL"},
 		{"RuntimeMaxSec", fmt.Sprint(trialTimeout.Seconds())}, // in case this process dies
 		// A unit inherits nothing from systemd-run.
-		{"Nice", strconv.Itoa(node.UrgentNiceness)}, {"OOMScoreAdjust", "1000"},
+		{"Nice", strconv.Itoa(trial.UrgentNiceness)}, {"OOMScoreAdjust", "1000"},
 	}))
 	command := []string{"--unit=" + unit, "/bin/sh", strings.ReplaceAll(script, "$", "$$")}
-	return node.Wrapper{
+	return trial.Wrapper{
 		Command: slices.Concat([]string{"systemd-run"}, options, command),
 		Stop: func() error {
 			_, err := s.Run(context.WithoutCancel(ctx), "systemctl", "stop", unit)
@@ -218,7 +220,7 @@ func failureLines(output string) string {
 		routine := slices.ContainsFunc([]string{"info ", "debug ", "<6>", "<7>"}, func(level string) bool {
 			return strings.HasPrefix(line, level)
 		})
-		line = strings.TrimSpace(node.Mask(line))
+		line = strings.TrimSpace(nodelog.Mask(line))
 		if line != "" && !routine {
 			lines = append(lines, "  "+strings.ToValidUTF8(line[:min(len(line), width)], ""))
 		}

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/internal/instance"
 	"roundtable/node"
+	"roundtable/node/trial"
 	"roundtable/test/kit"
 )
 
@@ -69,7 +70,7 @@ func TestLookRunsNodeos(t *testing.T) {
 		"unknown option": {config: producerINI + "chain-state-db-size = 1\n", refusal: "Unknown option 'chain-state-db-size'"},
 		"bad value":      {config: producerINI + "chain-state-db-size-mb = 64G\n", refusal: "chain-state-db-size-mb"},
 		"a log without slots": {
-			config: producerINI, wrapper: "exec " + sim + ` "$@" --sim-start-line leap5`, refusal: node.ErrGateUnsupported.Error(),
+			config: producerINI, wrapper: "exec " + sim + ` "$@" --sim-start-line leap5`, refusal: trial.ErrGateUnsupported.Error(),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/chain/nodefiles"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // trialConfig returns the config.ini and the API address for a trial run of nodeos.
@@ -84,7 +85,7 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 		return s, true
 	}
 	switch {
-	case !node.NamesResource(s.Key) || s.Value == "" || s.Value == `""`:
+	case !trial.NamesResource(s.Key) || s.Value == "" || s.Value == `""`:
 	case strings.HasSuffix(s.Key, "-dir"), strings.HasSuffix(s.Key, "-path"):
 		s.Value = "trial-" + s.Key // relative, because nodeos does not create an absolute snapshots-dir
 	default:

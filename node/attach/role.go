@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Values of Options.Role.
@@ -36,15 +36,15 @@ type evidence struct {
 	edited             bool     // config.ini was changed after startup, so accounts and keys may not be those in use
 	startsPaused       bool     // pause-on-startup
 	paused             answer
-	schedules          *node.Schedules // nil if its chain API did not answer
-	inSync             bool            // its head block is at most a round old
-	savanna            bool            // Savanna is active, so nodeos pauses itself if votes are missing
-	maybeSavanna       bool            // the query for that failed
-	signed             answer          // one of its accounts produced a block in the last round
-	signedHere         answer          // its log shows that it produced (yes) or received (no) that block
-	logShowsProduction bool            // its log shows it producing in the last round, for any account
-	registered         answer          // each account is registered with its keys
-	unknownReason      string          // why the schedules or the pause flag are unknown
+	schedules          *nodeapi.Schedules // nil if its chain API did not answer
+	inSync             bool               // its head block is at most a round old
+	savanna            bool               // Savanna is active, so nodeos pauses itself if votes are missing
+	maybeSavanna       bool               // the query for that failed
+	signed             answer             // one of its accounts produced a block in the last round
+	signedHere         answer             // its log shows that it produced (yes) or received (no) that block
+	logShowsProduction bool               // its log shows it producing in the last round, for any account
+	registered         answer             // each account is registered with its keys
+	unknownReason      string             // why the schedules or the pause flag are unknown
 }
 
 // verdict says whether the old node is the active signer for its accounts.
@@ -154,15 +154,15 @@ func (v verdict) applyRole(role string) (verdict, error) {
 
 // entry is an account in one of the chain's schedules.
 type entry struct {
-	node.Producer
+	nodeapi.Producer
 	schedule string // active, pending or proposed
 }
 
-func entries(s *node.Schedules, accounts []string) (all []entry) {
+func entries(s *nodeapi.Schedules, accounts []string) (all []entry) {
 	if s == nil {
 		return nil
 	}
-	add := func(name string, schedule node.Schedule) {
+	add := func(name string, schedule nodeapi.Schedule) {
 		for _, producer := range schedule.Producers {
 			if slices.Contains(accounts, producer.Name) {
 				all = append(all, entry{producer, name})
@@ -179,7 +179,7 @@ func entries(s *node.Schedules, accounts []string) (all []entry) {
 
 // hasKey reports whether the keys can sign for a producer. SignableWith alone would assume a match for keys that it
 // cannot compare.
-func hasKey(producer node.Producer, keys []string) bool {
+func hasKey(producer nodeapi.Producer, keys []string) bool {
 	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonicalKey(key)) })
 	return listed && producer.SignableWith(keys)
 }

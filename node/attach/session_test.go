@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 // fault is injected into a command at one of its steps, counted from 1. Each call that changes something is two steps,
@@ -387,14 +387,14 @@ func (a modelAPI) call(f func(*fakeProcess)) (err error) {
 
 func (a modelAPI) Close() {}
 
-func (a modelAPI) BlockInfo(_ context.Context, num uint32) (b node.BlockInfo, err error) {
+func (a modelAPI) BlockInfo(_ context.Context, num uint32) (b nodeapi.BlockInfo, err error) {
 	err = a.call(func(*fakeProcess) {
 		b.Time.Time, b.Producer = time.UnixMilli(a.blocks[num-1].slot.UnixMilli()), a.blocks[num-1].producer
 	})
 	return b, err
 }
 
-func (a modelAPI) Info(ctx context.Context) (info node.Info, err error) {
+func (a modelAPI) Info(ctx context.Context) (info nodeapi.Info, err error) {
 	if err := a.call(func(p *fakeProcess) { info.HeadNum = uint32(cmp.Or(p.stuckAt, len(a.blocks))) }); err != nil {
 		return info, err
 	}
@@ -404,24 +404,24 @@ func (a modelAPI) Info(ctx context.Context) (info node.Info, err error) {
 	return info, err
 }
 
-func (a modelAPI) Schedule(context.Context) (s node.Schedules, err error) {
+func (a modelAPI) Schedule(context.Context) (s nodeapi.Schedules, err error) {
 	err = a.call(func(*fakeProcess) {
 		for _, name := range a.schedule {
-			s.Active.Producers = append(s.Active.Producers, node.Producer{Name: name, Threshold: 1, Keys: []string{a.key}})
+			s.Active.Producers = append(s.Active.Producers, nodeapi.Producer{Name: name, Threshold: 1, Keys: []string{a.key}})
 		}
 	})
 	return s, err
 }
 
-func (a modelAPI) Registration(context.Context, string) (p node.Producer, found bool, err error) {
+func (a modelAPI) Registration(context.Context, string) (p nodeapi.Producer, found bool, err error) {
 	a.locked(func() { err = a.tableErr })
 	return p, false, err
 }
 
 // Connections lists the relay, and another member that has dialed this host.
-func (a modelAPI) Connections(context.Context) (all []node.Connection, err error) {
+func (a modelAPI) Connections(context.Context) (all []nodeapi.Connection, err error) {
 	err = a.call(func(*fakeProcess) {
-		relay := node.Connection{Open: true, RemoteIP: "203.0.113.9"}
+		relay := nodeapi.Connection{Open: true, RemoteIP: "203.0.113.9"}
 		relay.Handshake.Generation = 1
 		relay.Handshake.Address = relayPeer + " - 725b146"
 		if a.Peer {
@@ -429,7 +429,7 @@ func (a modelAPI) Connections(context.Context) (all []node.Connection, err error
 		}
 		all = append(all, relay)
 		if a.managed && a.others() > 0 {
-			member := node.Connection{Open: true, RemoteIP: "203.0.113.2", Handshake: relay.Handshake}
+			member := nodeapi.Connection{Open: true, RemoteIP: "203.0.113.2", Handshake: relay.Handshake}
 			member.Handshake.Address = memberPeer + " - 825b146"
 			all = append(all, member)
 		}

@@ -11,8 +11,9 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/textutil"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 // oldNodeStart starts the old node and monitors it until it is confirmed to work.
@@ -122,7 +123,7 @@ func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoint
 	return found
 }
 
-func (c *oldNodeStart) readChain(ctx context.Context) (info node.Info, s node.Schedules, err error) {
+func (c *oldNodeStart) readChain(ctx context.Context) (info nodeapi.Info, s nodeapi.Schedules, err error) {
 	if info, err = query(ctx, c.host, c.api.chain, nodeAPI.Info); err != nil {
 		return info, s, err
 	}
@@ -146,7 +147,7 @@ func (c *oldNodeStart) identity(n *running.Node) (accounts, keys []string) {
 
 // noAPI reports whether err means that the node does not support the call.
 func noAPI(err error) bool {
-	return errors.Is(err, errNoAPI) || errors.Is(err, node.ErrUnknownEndpoint)
+	return errors.Is(err, errNoAPI) || errors.Is(err, nodeapi.ErrUnknownEndpoint)
 }
 
 // observe inspects a node that should produce, and resumes it if it has started paused.
@@ -211,7 +212,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 
 // awaitAdvance returns "" once the node's head has advanced to a block that counts, and a Problem if that takes too
 // long. A recent head is not enough, because the member's node has left one in the data.
-func (c *oldNodeStart) awaitAdvance(n *running.Node, info node.Info, counts bool) (missing string, err error) {
+func (c *oldNodeStart) awaitAdvance(n *running.Node, info nodeapi.Info, counts bool) (missing string, err error) {
 	if c.firstAnswer.IsZero() {
 		c.firstAnswer = c.Now()
 	} else if info.HeadNum > c.lastHead && counts {
@@ -259,7 +260,7 @@ func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (m
 	if !producedSince(log, since) {
 		return missingBlock, nil
 	}
-	if c.round.hasOthers() && !c.alone && !loggedSince(log, node.EventReceived, since) {
+	if c.round.hasOthers() && !c.alone && !loggedSince(log, nodelog.EventReceived, since) {
 		return "it has no chain API, and its log shows no block of another producer", nil
 	}
 	c.Say("the old node produces: its log shows a new block")

@@ -9,8 +9,8 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/chain/nodeargs"
 	"roundtable/chain/nodefiles"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodelog"
 )
 
 // oneTimeOptions are meant for a single start. If repeated, they would destroy or replace data, stop the node, or be
@@ -56,7 +56,7 @@ func (s *Settings) change(format string, args ...any) { addPlanLine(&s.Changes, 
 func (s *Settings) drop(format string, args ...any) { addPlanLine(&s.dropped, format, args...) }
 
 func addPlanLine(lines *[]string, format string, args ...any) {
-	if text := node.Mask(fmt.Sprintf(format, args...)); !slices.Contains(*lines, text) {
+	if text := nodelog.Mask(fmt.Sprintf(format, args...)); !slices.Contains(*lines, text) {
 		*lines = append(*lines, text)
 	}
 }
@@ -86,7 +86,7 @@ func (c *converter) convert(text string) error {
 		case err != nil:
 			return fmt.Errorf("%s: a line is not `key = value`", c.node.ConfigFile)
 		case len(parsed) == 0:
-			c.lines = append(c.lines, node.Mask(line))
+			c.lines = append(c.lines, nodelog.Mask(line))
 		case overridden(parsed[0].Key):
 			c.s.change("%s: overridden by the command line", parsed[0].Key)
 		default:
@@ -160,7 +160,7 @@ func (c *converter) convertSetting(s nodeargs.Setting, line string) error {
 		}
 	}
 	if before, comment, found := strings.Cut(line, "#"); found {
-		line = before + "#" + node.Mask(comment)
+		line = before + "#" + nodelog.Mask(comment)
 	}
 	c.lines = append(c.lines, line)
 	return nil

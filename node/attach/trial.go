@@ -10,6 +10,8 @@ import (
 
 	"roundtable/chain/nodeargs"
 	"roundtable/node"
+	"roundtable/node/nodelog"
+	"roundtable/node/trial"
 )
 
 // Rehearsal is a trial run in which nodeos itself validates a node's configuration.
@@ -39,13 +41,13 @@ func (r Rehearsal) Run(ctx context.Context) error {
 		return err
 	}
 	r.Template = string(template)
-	t := node.Temporary{Program: r.Program}
+	t := trial.Spec{Program: r.Program}
 	t.Program.Args = args.Without(func(o nodeargs.Option) bool {
 		return locksMemory(node.Setting{Key: o.Name, Value: o.Value()})
 	}).Args()
-	t.Configure = func(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+	t.Configure = func(_ string, freeAddress func() string) (trial.Setup, error) {
 		config, address, err := r.config(freeAddress, []string{developmentKey}, stateHistory)
-		return node.TemporarySetup{Files: map[string][]byte{"config.ini": config}, API: address}, err
+		return trial.Setup{Files: map[string][]byte{"config.ini": config}, API: address}, err
 	}
 	err = runUntilAPIAnswers(ctx, t)
 	failure, failed := errors.AsType[*startFailure](err)
@@ -59,11 +61,11 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	}
 	masked := strings.Split(failure.output, "\n")
 	for i, line := range masked {
-		masked[i] = node.Mask(line) // line by line, because Mask may hide everything after a secret
+		masked[i] = nodelog.Mask(line) // line by line, because Mask may hide everything after a secret
 	}
 	// The trial uses its own folders and ports, so errors about them do not apply to the live node.
 	why := nodeargs.FindRejection(strings.Join(masked, "\n"))
-	if why == nil || (!why.Unknown && node.NamesResource(why.Option)) {
+	if why == nil || (!why.Unknown && trial.NamesResource(why.Option)) {
 		return problem
 	}
 	return rejectedError{problem, why}
@@ -85,18 +87,18 @@ func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s
 type startFailure struct {
 	error
 	output string // nodeos' log, not masked
-	note   string // from node.TrialPlaceNote
+	note   string // from trial.PlaceNote
 }
 
 func (f *startFailure) Unwrap() error { return f.error }
 
 // runUntilAPIAnswers runs nodeos with the live node's plugins until its main thread answers an API call, and then stops
 // it. An error that is not a *startFailure means that nodeos was not tried.
-func runUntilAPIAnswers(ctx context.Context, t node.Temporary) error {
+func runUntilAPIAnswers(ctx context.Context, t trial.Spec) error {
 	t.KeepsServices = true
 	t.Urgent = true
-	n, err := t.Start(ctx, func(n *node.TemporaryNode) error { return awaitAPI(ctx, n) })
-	if errors.Is(err, node.ErrNotStarted) {
+	n, err := t.Start(ctx, func(n *trial.Node) error { return awaitAPI(ctx, n) })
+	if errors.Is(err, trial.ErrNotStarted) {
 		return &startFailure{error: err}
 	}
 	if err != nil {
@@ -106,7 +108,7 @@ func runUntilAPIAnswers(ctx context.Context, t node.Temporary) error {
 	return nil
 }
 
-func awaitAPI(ctx context.Context, n *node.TemporaryNode) error {
+func awaitAPI(ctx context.Context, n *trial.Node) error {
 	client, err := n.Dial()
 	if err != nil {
 		return err
@@ -117,9 +119,9 @@ func awaitAPI(ctx context.Context, n *node.TemporaryNode) error {
 	for {
 		select {
 		case <-n.Done():
-			return &startFailure{errors.New(n.ExitText()), n.Output(), node.TrialPlaceNote(n.Dir)}
+			return &startFailure{errors.New(n.ExitText()), n.Output(), trial.PlaceNote(n.Dir)}
 		case <-ctx.Done():
-			return &startFailure{fmt.Errorf("its API did not answer: %w", ctx.Err()), n.Output(), node.TrialPlaceNote(n.Dir)}
+			return &startFailure{fmt.Errorf("its API did not answer: %w", ctx.Err()), n.Output(), trial.PlaceNote(n.Dir)}
 		case <-tick.C:
 			if _, err := client.Paused(ctx); err == nil {
 				return nil

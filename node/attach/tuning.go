@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/internal/instance"
 	"roundtable/internal/netutil"
-	"roundtable/node"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
 )
 
 // tuner compares the old node's tuning (limits, priorities, CPU affinity) with what the new node would inherit. A
@@ -261,7 +261,7 @@ func (p *Plan) listAPIPeers(ctx context.Context) {
 	}
 }
 
-func (e Endpoint) connections(ctx context.Context) ([]node.Connection, error) {
+func (e Endpoint) connections(ctx context.Context) ([]nodeapi.Connection, error) {
 	if e.Address == "" {
 		return nil, errNoAPI
 	}

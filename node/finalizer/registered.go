@@ -7,16 +7,16 @@ import (
 	"fmt"
 	"strings"
 
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Registered reads an account's keys from the table finkeys, or all keys if account is "". It returns nil if the system
 // contract's ABI has no such table.
-func Registered(ctx context.Context, c *node.Client, account string) (map[string]bool, error) {
+func Registered(ctx context.Context, c *nodeapi.Client, account string) (map[string]bool, error) {
 	keys := map[string]bool{}
-	for q := (node.TableQuery{Code: "eosio", Scope: "eosio", Table: "finkeys", Limit: 200}); ; {
+	for q := (nodeapi.TableQuery{Code: "eosio", Scope: "eosio", Table: "finkeys", Limit: 200}); ; {
 		page, err := c.TableRows(ctx, q)
-		if errors.Is(err, node.ErrNoTable) {
+		if errors.Is(err, nodeapi.ErrNoTable) {
 			return nil, nil
 		}
 		if err != nil {

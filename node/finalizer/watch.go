@@ -7,6 +7,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Two nodes that vote with the same finalizer key can cast conflicting votes, which endangers the chain's finality. A
@@ -25,22 +26,22 @@ const minSilenceBeforeHalt = 6
 
 // Sample is a node's view of the finality votes at one moment.
 type Sample struct {
-	node.Finalizers            // the active and pending finalizer policies, and each finalizer's last vote
-	Now             chain.Slot // by this host's clock; 0 in a sample that was never taken
-	Head            chain.Slot // of the node's newest block
-	LIB             uint32     // number of the last irreversible block
-	Producers       int        // in the active schedule
-	Syncing         bool       // the node is catching up with its peers
+	nodeapi.Finalizers            // the active and pending finalizer policies, and each finalizer's last vote
+	Now                chain.Slot // by this host's clock; 0 in a sample that was never taken
+	Head               chain.Slot // of the node's newest block
+	LIB                uint32     // number of the last irreversible block
+	Producers          int        // in the active schedule
+	Syncing            bool       // the node is catching up with its peers
 }
 
 // ReadSample combines a view of the node with its current votes. It queries the votes again, since those in v may be
 // older than v.Head.
-func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
+func ReadSample(ctx context.Context, c *nodeapi.Client, v *node.View, now chain.Slot) (Sample, error) {
 	if !v.Running || !v.ScheduleKnown {
 		return Sample{}, errors.New("the node has not responded yet")
 	}
 	finalizers, err := c.FinalizerInfo(ctx)
-	if errors.Is(err, node.ErrUnknownEndpoint) && !v.Savanna { // Leap, the older nodeos, has no finalizers
+	if errors.Is(err, nodeapi.ErrUnknownEndpoint) && !v.Savanna { // Leap, the older nodeos, has no finalizers
 		err = nil
 	}
 	return Sample{
@@ -129,7 +130,7 @@ func (s Sample) quorumNeeds(key string) bool {
 }
 
 // weight returns the key's voting weight in a policy; 0 if it is not in the policy, or the policy is nil.
-func weight(policy *node.FinalizerPolicy, key string) uint64 {
+func weight(policy *nodeapi.FinalizerPolicy, key string) uint64 {
 	if policy == nil {
 		return 0
 	}

@@ -1,7 +1,7 @@
 package gate
 
 // Production depends on the wording of some of nodeos' log messages. The gate and the node package's log parser read
-// them, and node.CheckProgram looks for them.
+// them, and trial.CheckProgram looks for them.
 
 // Message prefixes.
 const (

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/internal/clock"
 	"roundtable/internal/logkey"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -71,7 +71,7 @@ func (n *Node) readAdmission(ctx context.Context, args []string) ([]byte, error)
 		return nil, err
 	}
 	return nodeargs.AdmissionDigest(nodeargs.Merge(file, nodeargs.Parse(args)), func(path string) (a nodeargs.AdmissionAnswer, err error) {
-		if err = n.Client.Call(ctx, path, nil, &a); errors.Is(err, node.ErrUnknownEndpoint) {
+		if err = n.Client.Call(ctx, path, nil, &a); errors.Is(err, nodeapi.ErrUnknownEndpoint) {
 			return nil, nil
 		}
 		return a, err

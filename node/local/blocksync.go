@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/logkey"
 	"roundtable/internal/notify"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // The raft log records our newest final block, and no node without that block may sign [L17]. nodeos never syncs its
@@ -39,7 +39,7 @@ func (s *blockSync) lastSynced(run int) uint32 {
 }
 
 // noteApplied wakes followFinalBlocks, because finality advances only with a new block. It does not block.
-func (n *Node) noteApplied(b node.BlockInfo) {
+func (n *Node) noteApplied(b nodeapi.BlockInfo) {
 	if slices.Contains(n.cfg.Node.Producers, b.Producer) {
 		n.blockSync.newestOurs.Store(b.Num)
 	}

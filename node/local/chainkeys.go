@@ -10,7 +10,7 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/cluster/health"
 	"roundtable/internal/logkey"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -33,12 +33,12 @@ type chainKeys struct {
 
 // stagedKeys are a producer's keys at one stage: registered, proposed, pending or active.
 type stagedKeys struct {
-	node.Producer
+	nodeapi.Producer
 	stage health.KeyStages
 	keys  []string // the K1 keys, in EOS... format
 }
 
-func (c *chainKeys) add(stage health.KeyStages, producers ...node.Producer) {
+func (c *chainKeys) add(stage health.KeyStages, producers ...nodeapi.Producer) {
 	for _, p := range producers {
 		a := stagedKeys{Producer: p, stage: stage}
 		for _, text := range p.Keys {
@@ -92,7 +92,7 @@ func (n *Node) queryChainKeys(ctx context.Context, before chainKeys) chainKeys {
 func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	var registered []node.Producer
+	var registered []nodeapi.Producer
 	var unregistered []string
 	for _, name := range n.cfg.Node.Producers {
 		p, found, err := n.Client.Registration(ctx, name)

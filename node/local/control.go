@@ -13,6 +13,7 @@ import (
 	"roundtable/internal/netutil"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
 )
 
 // maxCachedBlocks covers more than two rounds of 21 producers.
@@ -151,7 +152,7 @@ func (n *Node) requestPause(ctx context.Context, paused bool, call func(context.
 func (n *Node) Block(ctx context.Context, num uint32) (chain.Block, bool, error) {
 	b, err := n.Client.BlockInfo(ctx, num)
 	switch {
-	case errors.Is(err, node.ErrUnknownBlock):
+	case errors.Is(err, nodeapi.ErrUnknownBlock):
 		return chain.Block{}, false, nil
 	case err != nil:
 		return chain.Block{}, false, err

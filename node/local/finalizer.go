@@ -12,20 +12,19 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/config"
 	"roundtable/internal/hint"
-	"roundtable/node"
 	"roundtable/node/gate"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // keyActivator sends actfinkey, signed with the key of the permission in [finalizer]. The key never leaves this process.
 type keyActivator struct {
-	client *node.Client
+	client *nodeapi.Client
 	cfg    config.Finalizer
 	key    atomic.Pointer[k1.PrivateKey]
 }
 
 // OpenFinalizer reads the key file. It returns nil if none is configured.
-func OpenFinalizer(c config.Finalizer, client *node.Client) (control.Finalizer, error) {
+func OpenFinalizer(c config.Finalizer, client *nodeapi.Client) (control.Finalizer, error) {
 	if c.KeyFile == "" {
 		return nil, nil
 	}
@@ -77,22 +76,22 @@ func (f *keyActivator) Rehearse(ctx context.Context, key string) error {
 	return f.explain(f.client.ComputeTransaction(ctx, signed))
 }
 
-func (f *keyActivator) sign(ctx context.Context, key string) (node.Transaction, error) {
+func (f *keyActivator) sign(ctx context.Context, key string) (nodeapi.Transaction, error) {
 	info, err := f.client.Info(ctx)
 	if err != nil {
-		return node.Transaction{}, err
+		return nodeapi.Transaction{}, err
 	}
-	by := tx.Permission{Actor: tx.Name(f.cfg.Account), Name: tx.Name(f.cfg.Permission)}
-	var data tx.Packer
+	by := nodeapi.Permission{Actor: nodeapi.Name(f.cfg.Account), Name: nodeapi.Name(f.cfg.Permission)}
+	var data nodeapi.Packer
 	data.Name(by.Actor)
 	data.String(key)
 	packed, err := data.Bytes()
 	if err != nil {
-		return node.Transaction{}, err
+		return nodeapi.Transaction{}, err
 	}
-	action := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{by}, Data: packed}
+	action := nodeapi.Action{Account: systemAccount, Name: "actfinkey", Auth: []nodeapi.Permission{by}, Data: packed}
 	_ = f.readKey() // the key may have been rotated; on error the old key is kept, and Check reports it
-	return tx.Sign(info, activationLifetime, f.key.Load(), action)
+	return nodeapi.Sign(info, activationLifetime, f.key.Load(), action)
 }
 
 // systemAccount hosts the system contract.
@@ -138,13 +137,13 @@ func (f *keyActivator) problem(meaning string) setupError {
 
 // explain translates the chain's error for an operator.
 func (f *keyActivator) explain(err error) error {
-	refused, ok := errors.AsType[*node.APIError](err)
+	refused, ok := errors.AsType[*nodeapi.APIError](err)
 	if !ok {
 		return err
 	}
 	text := refused.Name + " " + refused.Message
 	switch {
-	case strings.Contains(text, "already active"), errors.Is(err, node.ErrDuplicateTransaction):
+	case strings.Contains(text, "already active"), errors.Is(err, nodeapi.ErrDuplicateTransaction):
 		return control.ErrActive
 	case strings.Contains(text, "not registered"):
 		return control.ErrUnregistered

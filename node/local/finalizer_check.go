@@ -7,8 +7,8 @@ import (
 
 	"roundtable/chain/authority"
 	"roundtable/cluster/control"
-	"roundtable/node"
 	"roundtable/node/finalizer"
+	"roundtable/node/nodeapi"
 )
 
 // Check verifies everything that Activate needs, without changing the chain. Every problem that it reports would make
@@ -75,7 +75,7 @@ func (f *keyActivator) checkPermission(ctx context.Context) error {
 		return setupError(err.Error())
 	}
 	account, err := authority.Get(ctx, f.client, f.cfg.Account)
-	if errors.Is(err, node.ErrNoTable) {
+	if errors.Is(err, nodeapi.ErrNoTable) {
 		return f.problem(noAccount)
 	}
 	if err != nil {

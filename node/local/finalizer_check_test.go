@@ -16,7 +16,7 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/config"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // finkeyChain answers the requests of a check as nodeos does. It serves one row of finkeys a page.
@@ -139,7 +139,7 @@ func TestCheckFinalizer(t *testing.T) {
 			}
 			srv := httptest.NewServer(chain)
 			defer srv.Close()
-			client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(srv.URL, "http://")})
+			client, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(srv.URL, "http://")})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/config"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // A job refuses a key that also controls the account, and [finalizer] reports it.
@@ -46,7 +46,7 @@ func TestFinalizerReportsAKeyThatControlsTheAccount(t *testing.T) {
 				accounts: map[string]string{"alice": permissions, "bob": permission("finkey")},
 			})
 			defer server.Close()
-			client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(server.URL, "http://")})
+			client, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(server.URL, "http://")})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,7 +16,7 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/cluster/control"
 	"roundtable/config"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // TestActivate sends actfinkey to a fake nodeos that returns the errors of the chain and of the public system contract.
@@ -53,7 +53,7 @@ func TestActivate(t *testing.T) {
 		_, _ = io.WriteString(w, `{"transaction_id":"ab","processed":{"block_num":77}}`)
 	}))
 	defer srv.Close()
-	client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(srv.URL, "http://")})
+	client, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(srv.URL, "http://")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/durable"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // init may recreate the home of a member that init --start created, but only until that member is ready for the first
@@ -109,11 +109,11 @@ func CheckAddress(ctx context.Context, o wire.Overview) error {
 var ErrUnknownAccount = errors.New("the chain has no such account")
 
 // CheckAccounts looks up the producers' accounts on a synced node.
-func CheckAccounts(ctx context.Context, api *node.Client, accounts []string) error {
+func CheckAccounts(ctx context.Context, api *nodeapi.Client, accounts []string) error {
 	var unknown []string
 	for _, account := range accounts {
 		_, err := api.Permissions(ctx, account)
-		if refusal, ok := errors.AsType[*node.APIError](err); ok && refusal.Name == "account_query_exception" {
+		if refusal, ok := errors.AsType[*nodeapi.APIError](err); ok && refusal.Name == "account_query_exception" {
 			unknown = append(unknown, account)
 		} else if err != nil {
 			return fmt.Errorf("cannot look up account %s: %w", account, err)

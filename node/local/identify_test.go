@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodelog"
 	"roundtable/node/update"
 	"roundtable/test/noderig"
 )
@@ -55,7 +55,7 @@ func TestHeadThatWasNotApplied(t *testing.T) {
 		for n.Waiting() > 0 {
 			time.Sleep(time.Millisecond)
 		}
-		n.Tell(node.Event{Kind: node.EventStaleHead, Block: b, Time: time.UnixMilli(head.Slot.UnixMilli() + 340)})
+		n.Tell(nodelog.Event{Kind: nodelog.EventStaleHead, Block: b, Time: time.UnixMilli(head.Slot.UnixMilli() + 340)})
 	}
 	select {
 	case got := <-heard:

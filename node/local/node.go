@@ -18,13 +18,15 @@ import (
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/keeper"
+	"roundtable/node/nodeapi"
+	"roundtable/node/nodelog"
 )
 
 // Node is this member's nodeos with its gate. Supervisor and Monitor are nil until Supervise.
 type Node struct {
 	Gate       *gate.Gate // nil on a reader
-	Client     *node.Client
-	Pipeline   *node.Pipeline
+	Client     *nodeapi.Client
+	Pipeline   *nodelog.Pipeline
 	Supervisor *node.Supervisor
 	Monitor    *node.Monitor
 
@@ -44,8 +46,8 @@ type Node struct {
 	now          func() time.Time
 	log          *slog.Logger
 	start        Start
-	unapplied    chan node.Event // the newest head that the node received but did not apply
-	listeningRun atomic.Int64    // number of the latest nodeos run that has begun listening for peers
+	unapplied    chan nodelog.Event // the newest head that the node received but did not apply
+	listeningRun atomic.Int64       // number of the latest nodeos run that has begun listening for peers
 
 	arrivals         health.Arrivals
 	signing          signingKeys
@@ -100,17 +102,17 @@ const lookbackBlocks = 22 * chain.WindowSlots
 func Open(
 	ctx context.Context, c *config.Config, sandboxClock *clock.Clock, now func() time.Time, log *slog.Logger,
 ) (n *Node, err error) {
-	n = &Node{cfg: c, now: now, log: log, unapplied: make(chan node.Event, 1), halt: halt{wake: make(chan struct{}, 1)}}
+	n = &Node{cfg: c, now: now, log: log, unapplied: make(chan nodelog.Event, 1), halt: halt{wake: make(chan struct{}, 1)}}
 	n.blockSync.wake = make(chan struct{}, 1)
 	defer func() {
 		if err != nil {
 			n.Close()
 		}
 	}()
-	if n.Client, err = node.NewClient(node.ClientConfig{Addr: c.Node.HTTP}); err != nil {
+	if n.Client, err = nodeapi.New(nodeapi.Config{Addr: c.Node.HTTP}); err != nil {
 		return n, err
 	}
-	n.Pipeline = node.NewPipeline(node.PipelineConfig{
+	n.Pipeline = nodelog.NewPipeline(nodelog.PipelineConfig{
 		Log: log.With(logkey.Part, "nodeos"), Sidecar: log, OnEvent: n.onEvent, Brief: true,
 	})
 	if !c.MaySign() {
@@ -216,7 +218,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	return n.Gate.Listen()
 }
 
-func (n *Node) onApplied(info node.BlockInfo) {
+func (n *Node) onApplied(info nodeapi.BlockInfo) {
 	b := info.Block()
 	n.recordBlock(b)
 	n.noteApplied(info)
@@ -249,20 +251,20 @@ func (n *Node) Tune(c *config.Config) {
 }
 
 // onEvent handles events from nodeos' log. It never blocks.
-func (n *Node) onEvent(e node.Event) {
-	if e.Kind == node.EventProduced || e.Kind == node.EventReceived {
+func (n *Node) onEvent(e nodelog.Event) {
+	if e.Kind == nodelog.EventProduced || e.Kind == nodelog.EventReceived {
 		n.Heard(e.Block, e.Producer)
 	}
-	if e.Kind == node.EventReceived {
+	if e.Kind == nodelog.EventReceived {
 		n.recordArrival(e.Block, e.Producer, e.Latency)
 	}
-	if e.Kind == node.EventStaleHead {
+	if e.Kind == nodelog.EventStaleHead {
 		select {
 		case n.unapplied <- e:
 		default: // one per slot is enough
 		}
 	}
-	if e.Kind == node.EventForked {
+	if e.Kind == nodelog.EventForked {
 		n.mu.Lock()
 		n.forkedAt = n.now()
 		n.mu.Unlock()
@@ -271,7 +273,7 @@ func (n *Node) onEvent(e node.Event) {
 		n.rebuild.Store(work{n.now(), text})
 	}
 	n.checkVoteRecord(e)
-	if e.Kind == node.EventProduced && n.Gate != nil {
+	if e.Kind == nodelog.EventProduced && n.Gate != nil {
 		// A mismatch proves nothing here, because a peer can forge a line on stderr. Package control decides by
 		// comparing with the chain.
 		_ = n.Gate.Produced(e.Block.Num, e.Block.ID, e.Block.Slot)
@@ -281,14 +283,14 @@ func (n *Node) onEvent(e node.Event) {
 
 // checkVoteRecord detects that nodeos has no record of its votes. nodeos logs this before it listens for peers. Later
 // occurrences are ignored, because a peer could forge the line.
-func (n *Node) checkVoteRecord(e node.Event) {
+func (n *Node) checkVoteRecord(e nodelog.Event) {
 	if n.Supervisor == nil || n.start.Unrecorded == nil {
 		return
 	}
 	switch run := int64(n.Supervisor.Status().Starts); {
-	case e.Kind == node.EventP2PUp:
+	case e.Kind == nodelog.EventP2PUp:
 		n.listeningRun.Store(run)
-	case e.Kind == node.EventSafetyFileNew && n.listeningRun.Load() != run:
+	case e.Kind == nodelog.EventSafetyFileNew && n.listeningRun.Load() != run:
 		n.start.Unrecorded()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"roundtable/config"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
 )
 
 // SettingsOf returns Node.Settings without opening the signer. UnknownKey stands in for the signer's keys.
@@ -26,7 +27,7 @@ func CheckSigner(c *config.Config) (err error) {
 
 // CheckFinalizerAt runs only the read-only part of control.Finalizer's Check. The dry run would send a signed
 // actfinkey to the API, and a third party could then broadcast it.
-func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
+func CheckFinalizerAt(ctx context.Context, api *nodeapi.Client, c config.Finalizer,
 	keys []string) (unregistered []string, problem string, err error) {
 	f := &keyActivator{client: api, cfg: c}
 	registered, err := f.registeredKeys(ctx)

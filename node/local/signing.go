@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/cluster/health"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -46,12 +46,12 @@ func (n *Node) AddedKeys() []string {
 func (n *Node) NeedsRestartToSign() bool {
 	v, _ := n.Monitor.View()
 	keys := n.keySet()
-	return v.Healthy && slices.ContainsFunc(n.ownProducers(v.Schedule), func(p node.Producer) bool {
+	return v.Healthy && slices.ContainsFunc(n.ownProducers(v.Schedule), func(p nodeapi.Producer) bool {
 		return p.SignableWith(keys.held) && !p.SignableWith(keys.usable())
 	})
 }
 
-func (n *Node) ownProducers(s node.Schedule) (list []node.Producer) {
+func (n *Node) ownProducers(s nodeapi.Schedule) (list []nodeapi.Producer) {
 	for _, p := range s.Producers {
 		if slices.Contains(n.cfg.Node.Producers, p.Name) {
 			list = append(list, p)
@@ -61,7 +61,7 @@ func (n *Node) ownProducers(s node.Schedule) (list []node.Producer) {
 }
 
 // cannotSignReason returns why this member could not sign a block of the schedule, or "".
-func (n *Node) cannotSignReason(s node.Schedule) string {
+func (n *Node) cannotSignReason(s nodeapi.Schedule) string {
 	if problem := n.Gate.LogProblem(); problem != "" {
 		return "the gate cannot read its nodeos' log: " + problem
 	}
@@ -109,7 +109,7 @@ func (s keySet) usable() []string {
 }
 
 // cannotSignReason returns why the keys cannot sign a valid block for the producer, or "".
-func (s keySet) cannotSignReason(p node.Producer) string {
+func (s keySet) cannotSignReason(p nodeapi.Producer) string {
 	switch {
 	case p.SignableWith(s.usable()):
 	case p.SignableWith(s.held):

@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestWhichKeysGiveAValidBlock(t *testing.T) {
@@ -21,18 +22,18 @@ func TestWhichKeysGiveAValidBlock(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		held, provided []string
-		chain          node.Producer
+		chain          nodeapi.Producer
 		want           string
 	}{
-		{"the key", onlyA, onlyA, node.Producer{Keys: onlyA}, ""},
-		{"in its other form", onlyA, onlyA, node.Producer{Keys: []string{first.Modern()}}, ""},
-		{"of an unknown kind", onlyA, onlyA, node.Producer{Keys: []string{"PUB_R1_x"}}, ""},
-		{"another key", onlyA, onlyA, node.Producer{Keys: []string{b}}, "holds no key"},
-		{"one of two", onlyA, onlyA, node.Producer{Threshold: 1, Keys: both}, ""},
-		{"two of two", onlyA, onlyA, node.Producer{Threshold: 2, Keys: both}, "too few"},
-		{"the heavier of two", onlyA, onlyA, node.Producer{Threshold: 2, Keys: both, Weights: []uint32{2, 1}}, ""},
-		{"not known to nodeos", both, onlyA, node.Producer{Keys: []string{b}}, "needs a restart"},
-		{"known only to nodeos", onlyA, both, node.Producer{Threshold: 1, Keys: both}, "has lost the key " + b},
+		{"the key", onlyA, onlyA, nodeapi.Producer{Keys: onlyA}, ""},
+		{"in its other form", onlyA, onlyA, nodeapi.Producer{Keys: []string{first.Modern()}}, ""},
+		{"of an unknown kind", onlyA, onlyA, nodeapi.Producer{Keys: []string{"PUB_R1_x"}}, ""},
+		{"another key", onlyA, onlyA, nodeapi.Producer{Keys: []string{b}}, "holds no key"},
+		{"one of two", onlyA, onlyA, nodeapi.Producer{Threshold: 1, Keys: both}, ""},
+		{"two of two", onlyA, onlyA, nodeapi.Producer{Threshold: 2, Keys: both}, "too few"},
+		{"the heavier of two", onlyA, onlyA, nodeapi.Producer{Threshold: 2, Keys: both, Weights: []uint32{2, 1}}, ""},
+		{"not known to nodeos", both, onlyA, nodeapi.Producer{Keys: []string{b}}, "needs a restart"},
+		{"known only to nodeos", onlyA, both, nodeapi.Producer{Threshold: 1, Keys: both}, "has lost the key " + b},
 	} {
 		got := keySet{held: c.held, provided: c.provided}.cannotSignReason(c.chain)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
@@ -61,7 +62,7 @@ func TestWhichKeysTheChainNeeds(t *testing.T) {
 		}
 	}))
 	defer api.Close()
-	client, err := node.NewClient(node.ClientConfig{Addr: api.Listener.Addr().String()})
+	client, err := nodeapi.New(nodeapi.Config{Addr: api.Listener.Addr().String()})
 	if err != nil {
 		t.Fatal(err)
 	}

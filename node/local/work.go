@@ -12,6 +12,7 @@ import (
 	"roundtable/internal/stuck"
 	"roundtable/internal/textutil"
 	"roundtable/node"
+	"roundtable/node/nodelog"
 )
 
 const (
@@ -86,11 +87,11 @@ func (m *workMeter) measureProcess(pid int, took time.Duration, logged work) (te
 }
 
 // rebuildProgress describes an event about the progress of a rebuild, and returns "" for any other.
-func rebuildProgress(e node.Event) string {
-	if e.Kind == node.EventLoadProgress {
+func rebuildProgress(e nodelog.Event) string {
+	if e.Kind == nodelog.EventLoadProgress {
 		return e.Reason + " % of the snapshot loaded"
 	}
-	if e.Kind == node.EventReplayProgress {
+	if e.Kind == nodelog.EventReplayProgress {
 		var block, last uint32
 		if _, err := fmt.Sscanf(e.Message, "%d of %d", &block, &last); err == nil && block <= last {
 			return fmt.Sprintf("%d blocks left to replay", last-block)

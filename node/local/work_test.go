@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/node"
+	"roundtable/node/nodelog"
 )
 
 func TestARebuildShowsTheProgressThatNodeosLogs(t *testing.T) {
@@ -24,7 +24,7 @@ func TestARebuildShowsTheProgressThatNodeosLogs(t *testing.T) {
 		{"replay_block_log     ] quitting from replay_block_log because of shutdown", time.Second, unknown},
 	} {
 		var logged work
-		p := node.NewPipeline(node.PipelineConfig{OnEvent: func(e node.Event) {
+		p := nodelog.NewPipeline(nodelog.PipelineConfig{OnEvent: func(e nodelog.Event) {
 			if text := rebuildProgress(e); text != "" {
 				logged = work{began.Add(c.at), text}
 			}

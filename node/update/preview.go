@@ -13,6 +13,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/finalizer"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 	"roundtable/node/versions"
 )
 
@@ -136,7 +137,7 @@ func CheckTemplate(ctx context.Context, c *config.Config, now time.Time) (certai
 
 // askNodeAbout is queryRegistered for a node that this process does not monitor.
 func askNodeAbout(ctx context.Context, address string, keys []string, now time.Time) (registered, active map[string]bool) {
-	client, err := node.NewClient(node.ClientConfig{Addr: address, Timeout: chainTimeout})
+	client, err := nodeapi.New(nodeapi.Config{Addr: address, Timeout: chainTimeout})
 	if err != nil {
 		return nil, nil
 	}

@@ -15,6 +15,7 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/logkey"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // checkStart checks, concurrently, that a program works with the gate and that it accepts the configuration.
@@ -43,10 +44,10 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	if !u.Config().MaySign() {
 		return "", node.CheckLoads(ctx, p)
 	}
-	switch warnings, err := node.CheckProgram(ctx, p); {
+	switch warnings, err := trial.CheckProgram(ctx, p); {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
-	case errors.Is(err, node.ErrGateUnsupported), errors.Is(err, node.ErrCannotRun):
+	case errors.Is(err, trial.ErrGateUnsupported), errors.Is(err, trial.ErrCannotRun):
 		return "", err
 	case err != nil:
 		u.Log.Warn("cannot tell whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)

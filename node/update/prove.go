@@ -17,6 +17,8 @@ import (
 	"roundtable/internal/durable"
 	"roundtable/internal/stuck"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 )
 
 const peersPollInterval = 250 * time.Millisecond
@@ -78,7 +80,7 @@ func (u *Updater) prove(
 		}
 	}
 	if problem := u.Node.GateProblem(); problem != "" {
-		return fmt.Errorf("the node runs, but %w: %s", node.ErrGateUnsupported, problem)
+		return fmt.Errorf("the node runs, but %w: %s", trial.ErrGateUnsupported, problem)
 	}
 	progress(100, "it has recovered")
 	return nil
@@ -100,7 +102,7 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	}
 	defer u.Node.Shooting.Unlock()
 	s, err := u.Node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) { // the chain is not advancing
+	if errors.Is(err, nodeapi.ErrSnapshotExists) { // the chain is not advancing
 		return "the head block already has a chain snapshot", nil
 	}
 	if err != nil {
@@ -136,8 +138,8 @@ func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, 
 		}
 		return featureActivated(all, up.Feature)
 	case up.Row != nil:
-		rows, err := u.Node.Client.TableRows(ctx, node.TableQuery{Code: up.Row.Code, Scope: up.Row.Scope, Table: up.Row.Table, Lower: up.Row.Key, Upper: up.Row.Key, Limit: 1})
-		if errors.Is(err, node.ErrNoTable) { // the contract's next version may add it
+		rows, err := u.Node.Client.TableRows(ctx, nodeapi.TableQuery{Code: up.Row.Code, Scope: up.Row.Scope, Table: up.Row.Table, Lower: up.Row.Key, Upper: up.Row.Key, Limit: 1})
+		if errors.Is(err, nodeapi.ErrNoTable) { // the contract's next version may add it
 			return false, "there is no table " + up.Row.Table + " of " + up.Row.Code + " yet", nil
 		} else if err != nil {
 			return false, "", err
@@ -150,7 +152,7 @@ func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, 
 }
 
 // featureActivated looks up a protocol feature by its digest or code name.
-func featureActivated(all []node.Feature, want string) (bool, string, error) {
+func featureActivated(all []nodeapi.Feature, want string) (bool, string, error) {
 	for _, f := range all {
 		if strings.EqualFold(f.Digest, want) || (f.Name() != "" && strings.EqualFold(f.Name(), want)) {
 			return true, fmt.Sprintf("%s was activated in block #%d", cmp.Or(f.Name(), f.Digest), f.Block), nil

@@ -18,6 +18,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/nodeapi"
 	"roundtable/test/noderig"
 )
 
@@ -116,7 +117,7 @@ func TestTheNodeOfAMember(t *testing.T) {
 	}
 
 	// Stop at a block, then continue.
-	head := noderig.Must[node.Info](t)(r.Client.Info(ctx)).HeadNum
+	head := noderig.Must[nodeapi.Info](t)(r.Client.Info(ctx)).HeadNum
 	if err := h.Arm(ctx, head+4); err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +280,7 @@ func TestStage(t *testing.T) {
 		!strings.HasSuffix(what, "not checked: the folder was created manually") {
 		t.Errorf("a folder elsewhere, with a checksum: %q %v", what, err)
 	}
-	h.Node.Monitor = node.NewMonitor(node.MonitorConfig{Client: noderig.Must[*node.Client](t)(node.NewClient(node.ClientConfig{Addr: r.Cfg.Node.HTTP}))})
+	h.Node.Monitor = node.NewMonitor(node.MonitorConfig{Client: noderig.Must[*nodeapi.Client](t)(nodeapi.New(nodeapi.Config{Addr: r.Cfg.Node.HTTP}))})
 	if err := h.Ready(t.Context(), fsm.Upgrade{Tag: "v1.9.0"}); err != nil {
 		t.Errorf("the hook: %v\n%s", err, r.Said())
 	}

@@ -8,6 +8,7 @@ import (
 	"roundtable/internal/logkey"
 	"roundtable/node"
 	"roundtable/node/finalizer"
+	"roundtable/node/nodeapi"
 )
 
 // A configuration that omits one of the node's finalizer keys is rejected, unless the chain shows that the key is not
@@ -141,7 +142,7 @@ func (u *Updater) queryRegistered(ctx context.Context, keys []string) (registere
 
 // standingOnChain is queryRegistered for a sample of a node's votes.
 func standingOnChain(
-	ctx context.Context, client *node.Client, sample finalizer.Sample, keys []string,
+	ctx context.Context, client *nodeapi.Client, sample finalizer.Sample, keys []string,
 ) (registered, active map[string]bool) {
 	if !sample.InSync() {
 		return nil, nil

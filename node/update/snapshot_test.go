@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/operations"
 	"roundtable/fsm"
 	"roundtable/node"
+	"roundtable/node/trial"
 	"roundtable/test/noderig"
 )
 
@@ -46,7 +47,7 @@ func TestStageChecksTheGate(t *testing.T) {
 	r.VersionFolder("v4.0.6", `exec "`+r.Bin+`" --sim-version v4.0.6 --sim-start-line leap5 "$@"`, "")
 	r.VersionFolder("v1.9.0", `exec "`+r.Bin+`" --sim-version v1.9.0 --sim-exit-at-start 254 "$@"`, "")
 	h := noderig.Must[*Updater](t)(r.openHome())
-	if _, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v4.0.6"}, quiet); !errors.Is(err, node.ErrGateUnsupported) {
+	if _, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v4.0.6"}, quiet); !errors.Is(err, trial.ErrGateUnsupported) {
 		t.Errorf("Leap 4's log: %v", err)
 	}
 	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.0"}, quiet); err != nil || !strings.HasPrefix(what, "not checked") {

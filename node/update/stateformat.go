@@ -12,6 +12,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/internal/logkey"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // formatCheckTimeout limits the state compatibility test, which normally takes seconds.
@@ -112,14 +113,14 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateCompati
 	defer u.dropTrial(dir)
 	ctx, cancel := context.WithTimeout(ctx, formatCheckTimeout)
 	defer cancel()
-	cfg := node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
-	switch reads, err := node.ReadsState(ctx, cfg, after); {
+	cfg := trial.Config{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
+	switch reads, err := trial.ReadsState(ctx, cfg, after); {
 	case err != nil:
 		return compatibilityUnknown, err
 	case !reads:
 		return incompatible, nil
 	}
-	if _, err := node.Trial(ctx, cfg); err != nil {
+	if _, err := trial.Run(ctx, cfg); err != nil {
 		u.Log.Info("the current version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
 		return compatibleOneWay, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/node"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 	"roundtable/test/noderig"
 )
@@ -219,7 +220,7 @@ func TestBecome(t *testing.T) {
 	r.VersionFolder("v1.9.3", "exit 0", "args = [\"--data-dir\", \"/\"]\n")
 	r.Up()
 	ctx, h := t.Context(), r.home
-	says := func() string { return noderig.Must[node.Info](t)(r.Client.Info(ctx)).Version }
+	says := func() string { return noderig.Must[nodeapi.Info](t)(r.Client.Info(ctx)).Version }
 	is := func(tag string) {
 		t.Helper()
 		v := h.View()

@@ -16,7 +16,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Call calls a method of one member's client, which must succeed. It is repeated only after a stall of the machine.
@@ -141,10 +141,10 @@ func (b *Box) MoveLeadershipFrom(m *drill.Member) *drill.Member {
 }
 
 // NodeInfo returns get_info of the node at an address or URL.
-func NodeInfo(ctx context.Context, address string) (node.Info, error) {
-	c, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(address, "http://")})
+func NodeInfo(ctx context.Context, address string) (nodeapi.Info, error) {
+	c, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(address, "http://")})
 	if err != nil {
-		return node.Info{}, err
+		return nodeapi.Info{}, err
 	}
 	defer c.Close()
 	return c.Info(ctx)

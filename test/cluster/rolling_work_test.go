@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
@@ -84,7 +84,7 @@ func (b *sandbox) checkPayments() {
 	cli{b.T, b.Dir}.want(0, "job disable pay --home "+b.Running().Home, "")
 	counts := b.awaitJob("pay", func(j wire.Job) bool { return j.Disabled && j.Firing == nil }).Counts
 	box.AwaitSlot(drill.SlotNow() + 4) // for a transaction that is under way
-	api, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(b.Running().NodeHTTP(), "http://")})
+	api, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(b.Running().NodeHTTP(), "http://")})
 	box.Must(b.T, err)
 	defer api.Close()
 	var balance []string

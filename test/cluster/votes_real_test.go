@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -63,9 +63,9 @@ func TestVotesOnARealNode(t *testing.T) {
 }
 
 // chainOf returns a client for a member's node.
-func (b *sandbox) chainOf(m *drill.Member) *node.Client {
+func (b *sandbox) chainOf(m *drill.Member) *nodeapi.Client {
 	b.T.Helper()
-	c, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
+	c, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
 	box.Must(b.T, err)
 	b.T.Cleanup(c.Close)
 	return c

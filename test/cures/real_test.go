@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/drill"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -49,8 +49,8 @@ func (c *cluster) fillState(free int) {
 	}
 	c.must(json.Unmarshal([]byte(body), &size))
 	for i := range (size.Free - free) / each {
-		name := tx.Name(fmt.Sprintf("filler%c%c", 'a'+i/26, 'a'+i%26))
-		var account, abi tx.Packer
+		name := nodeapi.Name(fmt.Sprintf("filler%c%c", 'a'+i/26, 'a'+i%26))
+		var account, abi nodeapi.Packer
 		account.Name("eosio")
 		account.Name(name)
 		for range 2 { // eosio@active alone is its owner and its active permission
@@ -68,10 +68,10 @@ func (c *cluster) fillState(free int) {
 	}
 }
 
-func (c *cluster) transact(name, actor tx.Name, p *tx.Packer) {
+func (c *cluster) transact(name, actor nodeapi.Name, p *nodeapi.Packer) {
 	ctx, cancel := context.WithTimeout(c.T.Context(), patience)
 	defer cancel()
 	data, err := p.Bytes()
 	c.must(err)
-	c.must(c.Transact(ctx, tx.Action{Account: "eosio", Name: name, Auth: []tx.Permission{{Actor: actor, Name: "active"}}, Data: data}))
+	c.must(c.Transact(ctx, nodeapi.Action{Account: "eosio", Name: name, Auth: []nodeapi.Permission{{Actor: actor, Name: "active"}}, Data: data}))
 }

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/internal/security"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 	"roundtable/test/setup"
@@ -158,7 +158,7 @@ func aSinglePeer(c *cluster) {
 	c.write(c.last, "node.peers", "["+quote(c.Members[1].P2P())+", "+quote(c.first.P2P())+"]")
 	c.up()
 	// The outside node dials every member, and that connection would be a second path to the chain.
-	outside, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(c.Rest().NodeHTTP(), "http://")})
+	outside, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(c.Rest().NodeHTTP(), "http://")})
 	c.must(err)
 	c.must(outside.Disconnect(c.T.Context(), c.first.P2P()))
 	c.must(outside.Disconnect(c.T.Context(), c.last.P2P()))

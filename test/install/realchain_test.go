@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/setup"
 )
@@ -67,8 +67,8 @@ func signPrinted(b *box.Box, printed string) {
 	}
 	var fields []string
 	box.Must(b.T, json.Unmarshal([]byte(command[2]), &fields))
-	var p tx.Packer
-	p.Name(tx.Name(fields[0]))
+	var p nodeapi.Packer
+	p.Name(nodeapi.Name(fields[0]))
 	for _, field := range fields[1:] {
 		p.String(field)
 	}
@@ -76,8 +76,8 @@ func signPrinted(b *box.Box, printed string) {
 	box.Must(b.T, err)
 	ctx, cancel := context.WithTimeout(b.T.Context(), time.Minute)
 	defer cancel()
-	auth := []tx.Permission{{Actor: tx.Name(command[3]), Name: "active"}}
-	box.Must(b.T, b.Transact(ctx, tx.Action{Account: "eosio", Name: tx.Name(command[1]), Auth: auth, Data: data}))
+	auth := []nodeapi.Permission{{Actor: nodeapi.Name(command[3]), Name: "active"}}
+	box.Must(b.T, b.Transact(ctx, nodeapi.Action{Account: "eosio", Name: nodeapi.Name(command[1]), Auth: auth, Data: data}))
 }
 
 // putProgram copies a program of this machine, and the libraries that it misses there.

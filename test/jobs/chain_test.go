@@ -17,8 +17,7 @@ import (
 	"roundtable/chain/abi"
 	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
@@ -38,7 +37,7 @@ func realCluster(t *testing.T, option string) cluster {
 	c.AddNodeArgs(func(*drill.Member) []string { return strings.Fields(option) })
 	box.Must(t, c.Start())
 	c.Eventually(5*time.Minute, "instant finality", func(ctx context.Context) error {
-		var info node.Info
+		var info nodeapi.Info
 		err := c.ask(ctx, "get_info", nil, &info)
 		if err == nil && (info.HeadNum-info.LIBNum > 3 || info.HeadProducer != c.Producer) {
 			err = fmt.Errorf("%+v", info)
@@ -96,7 +95,7 @@ func (c cluster) permit(account, keyFile string, links ...string) {
 }
 
 // action encodes an action of an account's active permission with the contract's ABI.
-func (c cluster) action(contract, name, by, data string) tx.Action {
+func (c cluster) action(contract, name, by, data string) nodeapi.Action {
 	c.T.Helper()
 	var answer struct{ ABI string }
 	box.Must(c.T, c.ask(c.T.Context(), "get_raw_abi", map[string]string{"account_name": contract}, &answer))
@@ -107,12 +106,12 @@ func (c cluster) action(contract, name, by, data string) tx.Action {
 	dataType, _ := parsed.Action(name)
 	packed, err := dataType.Encode([]byte(data))
 	box.Must(c.T, err)
-	auth := []tx.Permission{{Actor: tx.Name(by), Name: "active"}}
-	return tx.Action{Account: tx.Name(contract), Name: tx.Name(name), Auth: auth, Data: packed}
+	auth := []nodeapi.Permission{{Actor: nodeapi.Name(by), Name: "active"}}
+	return nodeapi.Action{Account: nodeapi.Name(contract), Name: nodeapi.Name(name), Auth: auth, Data: packed}
 }
 
 // transact sends a transaction to a real chain, and waits until the members' nodes have it.
-func (c cluster) transact(actions ...tx.Action) {
+func (c cluster) transact(actions ...nodeapi.Action) {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), patience)
 	defer cancel()
@@ -131,7 +130,7 @@ func (c cluster) ask(ctx context.Context, method string, query, answer any) erro
 	if at == nil {
 		at = c.Running()
 	}
-	api, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(at.NodeHTTP(), "http://")})
+	api, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(at.NodeHTTP(), "http://")})
 	if err != nil {
 		return err
 	}

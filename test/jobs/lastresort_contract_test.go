@@ -12,17 +12,16 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
 // permit creates the producer's permission unreg, and links it to unregprod.
 func permit(b *box.Box, key k1.PublicKey) {
 	b.T.Helper()
-	producer := tx.Name(b.Producer)
-	var update, link tx.Packer
-	for _, name := range []tx.Name{producer, "unreg", "active"} {
+	producer := nodeapi.Name(b.Producer)
+	var update, link nodeapi.Packer
+	for _, name := range []nodeapi.Name{producer, "unreg", "active"} {
 		update.Name(name)
 	}
 	update.Uint32(1) // the threshold
@@ -31,13 +30,13 @@ func permit(b *box.Box, key k1.PublicKey) {
 	update.Uint16(1) // its weight
 	update.Len(0)    // no accounts
 	update.Len(0)    // no waits
-	for _, name := range []tx.Name{producer, "eosio", "unregprod", "unreg"} {
+	for _, name := range []nodeapi.Name{producer, "eosio", "unregprod", "unreg"} {
 		link.Name(name)
 	}
-	action := func(name tx.Name, p *tx.Packer) tx.Action {
+	action := func(name nodeapi.Name, p *nodeapi.Packer) nodeapi.Action {
 		data, err := p.Bytes()
 		box.Must(b.T, err)
-		return tx.Action{Account: "eosio", Name: name, Auth: []tx.Permission{{Actor: producer, Name: "active"}}, Data: data}
+		return nodeapi.Action{Account: "eosio", Name: name, Auth: []nodeapi.Permission{{Actor: producer, Name: "active"}}, Data: data}
 	}
 	ctx, cancel := context.WithTimeout(b.T.Context(), lastresortPatience)
 	defer cancel()
@@ -52,7 +51,7 @@ func TestUnregprodOnTheSystemContract(t *testing.T) {
 	}
 	b := box.New(t, built, drill.Options{Nodeos: nodeos, Contracts: contracts, Producers: 4})
 	box.Must(t, b.Start())
-	outside, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(b.Rest().NodeHTTP(), "http://")})
+	outside, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(b.Rest().NodeHTTP(), "http://")})
 	box.Must(t, err)
 	defer outside.Close()
 	b.Eventually(5*time.Minute, "instant finality", func(ctx context.Context) error {

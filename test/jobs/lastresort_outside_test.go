@@ -15,8 +15,7 @@ import (
 	"testing"
 
 	"roundtable/chain/k1"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 )
 
 // outside is a public API. Its blocks and schedule are those of a node outside the cluster. It plays the system
@@ -53,20 +52,20 @@ func newOutside(t *testing.T, nodeAddr, producer, chainID string, key k1.PublicK
 // receive accepts exactly one action, unregprod, signed with the key.
 func (o *outside) receive(w http.ResponseWriter, r *http.Request) {
 	o.received.Add(1)
-	var in struct{ Transaction node.Transaction }
+	var in struct{ Transaction nodeapi.Transaction }
 	if err := json.NewDecoder(r.Body).Decode(&in); err != nil || len(in.Transaction.Signatures) != 1 {
 		o.t.Errorf("not a signed transaction: %+v, %v", in, err)
 		return
 	}
-	var p tx.Packer
+	var p nodeapi.Packer
 	p.Len(1)
 	p.Name("eosio")
 	p.Name("unregprod")
 	p.Len(1)
-	p.Name(tx.Name(o.producer))
+	p.Name(nodeapi.Name(o.producer))
 	p.Name("unreg")
 	p.Len(8)
-	p.Name(tx.Name(o.producer))
+	p.Name(nodeapi.Name(o.producer))
 	p.Len(0)
 	actions, _ := p.Bytes()
 	chainID, _ := hex.DecodeString(o.chainID)

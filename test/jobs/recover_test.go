@@ -9,7 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -85,7 +85,7 @@ func (c cluster) settleByTheManual(name string, paidIn uint32) {
 	if status := c.run("status", "--output", "json"); !strings.Contains(status, wire.AlertJobInDoubt) {
 		c.T.Errorf("status has no alert %s:\n%s", wire.AlertJobInDoubt, status)
 	}
-	var payment node.BlockInfo
+	var payment nodeapi.BlockInfo
 	box.Must(c.T, c.ask(c.T.Context(), "get_block_info", map[string]uint32{"block_num": paidIn}, &payment))
 	if paidIn < span.From || paidIn > span.To ||
 		payment.Time.Before(box.ParseTime(c.T, span.Since)) || payment.Time.After(box.ParseTime(c.T, span.Until)) {

@@ -18,8 +18,7 @@ import (
 
 	"roundtable/chain/k1"
 	"roundtable/drill"
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 	"roundtable/test/setup"
@@ -32,14 +31,14 @@ const (
 		"FRikjqgzkioiiRMc80O2zBCzLGNsA9grQ1ZXg9fzkih107TCeoPGgquOB9LMI5cHh5w"
 )
 
-var asSystem = []tx.Permission{{Actor: "eosio", Name: "active"}}
+var asSystem = []nodeapi.Permission{{Actor: "eosio", Name: "active"}}
 
 // realChain is a cluster of real nodes with readers.
 type realChain struct {
 	*box.Box
 	nodeos   string
 	readers  []*rig
-	producer *node.Client
+	producer *nodeapi.Client
 	key      *k1.PrivateKey
 }
 
@@ -78,16 +77,16 @@ func realNodeos(t *testing.T) (nodeos, contracts string) {
 	return nodeos, contracts
 }
 
-func nodeClient(t *testing.T, m *drill.Member) *node.Client {
+func nodeClient(t *testing.T, m *drill.Member) *nodeapi.Client {
 	t.Helper()
-	client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
+	client, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
 	box.Must(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
 
-func (c *realChain) send(ctx context.Context, at node.Info, actions ...tx.Action) error {
-	signed, err := tx.Sign(at, time.Minute, c.key, actions...)
+func (c *realChain) send(ctx context.Context, at nodeapi.Info, actions ...nodeapi.Action) error {
+	signed, err := nodeapi.Sign(at, time.Minute, c.key, actions...)
 	if err == nil {
 		_, err = c.producer.SendTransaction(ctx, signed)
 	}
@@ -95,7 +94,7 @@ func (c *realChain) send(ctx context.Context, at node.Info, actions ...tx.Action
 }
 
 // transact sends a transaction until it is accepted: on a busy machine, transactions run out of time.
-func (c *realChain) transact(actions ...tx.Action) {
+func (c *realChain) transact(actions ...nodeapi.Action) {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), patience)
 	defer cancel()
@@ -119,7 +118,7 @@ func (c *realChain) pay(perSecond int) {
 	c.T.Cleanup(func() { wg.Wait(); tick.Stop() })
 	for range senders {
 		wg.Go(func() {
-			var info node.Info
+			var info nodeapi.Info
 			for {
 				select {
 				case <-ctx.Done():
@@ -135,8 +134,8 @@ func (c *realChain) pay(perSecond int) {
 	}
 }
 
-func transfer(memo string) tx.Action {
-	return action("eosio.token", "transfer", func(p *tx.Packer) {
+func transfer(memo string) nodeapi.Action {
+	return action("eosio.token", "transfer", func(p *nodeapi.Packer) {
 		p.Name("eosio")
 		p.Name("alice")
 		p.Uint64(1)
@@ -145,17 +144,17 @@ func transfer(memo string) tx.Action {
 	})
 }
 
-func action(account, name tx.Name, pack func(*tx.Packer)) tx.Action {
-	var p tx.Packer
+func action(account, name nodeapi.Name, pack func(*nodeapi.Packer)) nodeapi.Action {
+	var p nodeapi.Packer
 	pack(&p)
 	data, _ := p.Bytes() // all names are valid
-	return tx.Action{Account: account, Name: name, Auth: asSystem, Data: data}
+	return nodeapi.Action{Account: account, Name: name, Auth: asSystem, Data: data}
 }
 
 // setCode gives the system account one of the drill's contracts.
-func (c *realChain) setCode(name string) tx.Action {
+func (c *realChain) setCode(name string) nodeapi.Action {
 	code := kit.ReadFile(c.T, filepath.Join("..", "..", "drill", "contract", name+".wasm"))
-	return action("eosio", "setcode", func(p *tx.Packer) {
+	return action("eosio", "setcode", func(p *nodeapi.Packer) {
 		p.Name("eosio")
 		p.Uint16(0) // type and version of the virtual machine
 		p.Blob([]byte(code))
@@ -167,7 +166,7 @@ func (c *realChain) setCode(name string) tx.Action {
 func (c *realChain) prepareSavanna() {
 	c.T.Helper()
 	const preactivate = "PREACTIVATE_FEATURE"
-	var features []node.Feature
+	var features []nodeapi.Feature
 	box.Must(c.T, c.producer.Call(c.T.Context(), "/v1/producer/get_supported_protocol_features", struct{}{}, &features))
 	var others []byte
 	for _, f := range features {
@@ -182,12 +181,12 @@ func (c *realChain) prepareSavanna() {
 		others = append(others, digest...)
 	}
 	c.awaitFeature(preactivate)
-	c.transact(c.setCode("boot"), action("eosio", "activate", func(p *tx.Packer) { p.Raw(others) }))
+	c.transact(c.setCode("boot"), action("eosio", "activate", func(p *nodeapi.Packer) { p.Raw(others) }))
 	c.awaitFeature("SAVANNA")
 
-	c.transact(c.setCode("system"), action("eosio", "setprods", func(p *tx.Packer) {
+	c.transact(c.setCode("system"), action("eosio", "setprods", func(p *nodeapi.Packer) {
 		p.Len(2)
-		for _, name := range []tx.Name{"alice", "eosio"} {
+		for _, name := range []nodeapi.Name{"alice", "eosio"} {
 			p.Name(name)
 			p.Len(0)    // the only kind of authority
 			p.Uint32(1) // its threshold
@@ -211,7 +210,7 @@ func (c *realChain) setFinalizer() {
 	const checksum = 4
 	point, err := base64.RawURLEncoding.DecodeString(finalizerPublic)
 	box.Must(c.T, err)
-	c.transact(action("eosio", "setfinalizer", func(p *tx.Packer) {
+	c.transact(action("eosio", "setfinalizer", func(p *nodeapi.Packer) {
 		p.Uint64(1) // the threshold
 		p.Len(1)
 		p.String("eosio")
@@ -238,14 +237,14 @@ func (c *realChain) awaitFeature(name string) {
 	c.T.Helper()
 	c.Eventually(patience, name, func(ctx context.Context) error {
 		active, err := c.producer.ActivatedFeatures(ctx)
-		if err == nil && !slices.ContainsFunc(active, func(f node.Feature) bool { return f.Name() == name }) {
+		if err == nil && !slices.ContainsFunc(active, func(f nodeapi.Feature) bool { return f.Name() == name }) {
 			err = errors.New("it is not active")
 		}
 		return err
 	})
 }
 
-func (c *realChain) snapshot() node.Snapshot {
+func (c *realChain) snapshot() nodeapi.Snapshot {
 	c.T.Helper()
 	s, err := c.producer.CreateSnapshot(c.T.Context())
 	box.Must(c.T, err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -35,14 +35,14 @@ func talker() []byte {
 func TestAContractThatPrintsTooMuchOnARealChain(t *testing.T) {
 	c := newRealChain(t, "", "console = true\n")
 	quiet, stuck := c.readers[0], c.readers[1]
-	install := action("eosio", "setcode", func(p *tx.Packer) {
+	install := action("eosio", "setcode", func(p *nodeapi.Packer) {
 		p.Name("alice")
 		p.Uint16(0) // type and version of the virtual machine
 		p.Blob(talker())
 	})
-	install.Auth = []tx.Permission{{Actor: "alice", Name: "active"}}
+	install.Auth = []nodeapi.Permission{{Actor: "alice", Name: "active"}}
 	c.transact(install)
-	c.transact(action("alice", "talk", func(*tx.Packer) {}))
+	c.transact(action("alice", "talk", func(*nodeapi.Packer) {}))
 	head := c.Head()
 	passed := func(s wire.Reader) bool { return s.Head > head+finalityLag }
 	quiet.await("a later block", passed)

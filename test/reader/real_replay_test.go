@@ -14,7 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/node/reader"
 	"roundtable/test/box"
 	"roundtable/test/kit"
@@ -24,7 +24,7 @@ const bundleSize = 100
 
 // checkOtherNodes compares a reader's bundles up to block last with those of nodes that execute the blocks later: one
 // that syncs, one that replays them all, and one that replays from each snapshot. It ends the cluster.
-func (c *realChain) checkOtherNodes(r *rig, last uint32, snapshots ...node.Snapshot) {
+func (c *realChain) checkOtherNodes(r *rig, last uint32, snapshots ...nodeapi.Snapshot) {
 	check := func(name, blocks string, first uint32, args ...string) {
 		c.T.Run(name, func(t *testing.T) {
 			store, text := c.convert(t, blocks, last, args...)

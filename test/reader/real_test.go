@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
@@ -137,7 +137,7 @@ func transition(t *testing.T, store string, last uint32) (numbers []uint32) {
 }
 
 // lastBlock returns the end of the first bundle that has the head and begins after a snapshot.
-func lastBlock(head uint32, s node.Snapshot) uint32 {
+func lastBlock(head uint32, s nodeapi.Snapshot) uint32 {
 	return (max(head, s.HeadNum+bundleSize)/bundleSize+1)*bundleSize - 1
 }
 

@@ -12,8 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -253,9 +252,9 @@ func memberSetup(c *plainChain, snapshot string) setup {
 }
 
 // signLargeABI returns a transaction that gives the account eosio an ABI about as large as the system contract's.
-func (c *plainChain) signLargeABI() node.Transaction {
+func (c *plainChain) signLargeABI() nodeapi.Transaction {
 	const structs, fields = 150, 8
-	var abi, data tx.Packer
+	var abi, data nodeapi.Packer
 	abi.String("eosio::abi/1.1")
 	abi.Len(0) // types
 	abi.Len(structs)
@@ -275,16 +274,16 @@ func (c *plainChain) signLargeABI() node.Transaction {
 	data.Blob(packed)
 	packed, err = data.Bytes()
 	box.Must(c.t, err)
-	var info node.Info
+	var info nodeapi.Info
 	box.Must(c.t, post(c.t.Context(), c.producer.http, "chain/get_info", "", &info))
-	signed, err := tx.Sign(info, 100*time.Second, c.key,
-		tx.Action{Account: "eosio", Name: "setabi", Auth: []tx.Permission{{Actor: "eosio", Name: "active"}}, Data: packed})
+	signed, err := nodeapi.Sign(info, 100*time.Second, c.key,
+		nodeapi.Action{Account: "eosio", Name: "setabi", Auth: []nodeapi.Permission{{Actor: "eosio", Name: "active"}}, Data: packed})
 	box.Must(c.t, err)
 	return signed
 }
 
 func (c *plainChain) setLargeABI() {
-	client, err := node.NewClient(node.ClientConfig{Addr: c.producer.http})
+	client, err := nodeapi.New(nodeapi.Config{Addr: c.producer.http})
 	box.Must(c.t, err)
 	defer client.Close()
 	box.Must(c.t, client.Call(c.t.Context(), "/v1/chain/send_transaction", c.signLargeABI(), new(any)))

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"roundtable/drill"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
@@ -109,7 +109,7 @@ func TestARelayOfAnotherChainHarmsNoNeighbor(t *testing.T) {
 	good.awaitHealth("ready")
 	stray := other.addRelay("r2", good, "", "")
 	good.awaitStatus("relay r2 does not serve: its node is on another chain")
-	var want node.Info
+	var want nodeapi.Info
 	box.Must(t, post(t.Context(), ours.producer.http, "chain/get_info", "", &want))
 	expectRefusal := func() {
 		t.Helper()
@@ -121,7 +121,7 @@ func TestARelayOfAnotherChainHarmsNoNeighbor(t *testing.T) {
 			}
 			return nil
 		})
-		var got node.Info
+		var got nodeapi.Info
 		if err := post(t.Context(), stray.public, "chain/get_info", "", &got); err == nil && got.ChainID != want.ChainID {
 			t.Errorf("got the chain %s from r2, want %s or an error", got.ChainID, want.ChainID)
 		}

@@ -19,6 +19,7 @@ import (
 	"roundtable/chain/k1"
 	"roundtable/drill"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
@@ -168,7 +169,7 @@ func (n *plainNode) end(signal syscall.Signal) {
 func (n *plainNode) awaitSynced() {
 	n.t.Helper()
 	box.Eventually(n.t, patience, "a recent block at "+n.http, func(ctx context.Context) error {
-		var info node.Info
+		var info nodeapi.Info
 		if err := post(ctx, n.http, "chain/get_info", "", &info); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/drill/standin"
 	"roundtable/internal/clock"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 )
 
@@ -107,7 +107,7 @@ func writeReal(w io.Writer, kind byte, body []byte) error {
 func (r *relay) awaitPeers(want map[string]int) {
 	r.t.Helper()
 	box.Eventually(r.t, patience, "the peers of "+r.id, func(ctx context.Context) error {
-		var connections []node.Connection
+		var connections []nodeapi.Connection
 		if err := post(ctx, r.http, "net/connections", "", &connections); err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 	"roundtable/chain/snapshotfile"
 	"roundtable/drill"
 	"roundtable/node"
-	"roundtable/node/tx"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 	"roundtable/test/setup"
@@ -170,15 +170,15 @@ func (c *cluster) growLogUntil(what string, check func() error) {
 	})
 }
 
-func (c *cluster) sendFiller(ctx context.Context, client *node.Client) error {
+func (c *cluster) sendFiller(ctx context.Context, client *nodeapi.Client) error {
 	info, err := client.Info(ctx)
 	if err != nil {
 		return err
 	}
 	data := make([]byte, 200<<10)
 	_, _ = rand.Read(data) // it never fails
-	signed, err := tx.Sign(info, time.Minute, c.key, tx.Action{
-		Account: "eosio.null", Name: "nonce", Auth: []tx.Permission{{Actor: "eosio", Name: "active"}}, Data: data,
+	signed, err := nodeapi.Sign(info, time.Minute, c.key, nodeapi.Action{
+		Account: "eosio.null", Name: "nonce", Auth: []nodeapi.Permission{{Actor: "eosio", Name: "active"}}, Data: data,
 	})
 	if err == nil {
 		_, err = client.SendTransaction(ctx, signed)

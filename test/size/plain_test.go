@@ -10,13 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
 
 // startPlain starts a nodeos without a manager. remove kills it and deletes its folder.
-func (c *cluster) startPlain(settings string, args ...string) (client *node.Client, remove func()) {
+func (c *cluster) startPlain(settings string, args ...string) (client *nodeapi.Client, remove func()) {
 	t := c.T
 	t.Helper()
 	dir, address := kit.Mkdir(t, c.Dir, "plain"), box.FreeAddress(t)
@@ -36,15 +36,15 @@ func (c *cluster) startPlain(settings string, args ...string) (client *node.Clie
 	return c.clientOf(address), remove
 }
 
-func (c *cluster) clientOf(address string) *node.Client {
-	client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(address, "http://")})
+func (c *cluster) clientOf(address string) *nodeapi.Client {
+	client, err := nodeapi.New(nodeapi.Config{Addr: strings.TrimPrefix(address, "http://")})
 	box.Must(c.T, err)
 	c.T.Cleanup(client.Close)
 	return client
 }
 
 // awaitCaughtUp waits until a node's head is at most a second old.
-func (c *cluster) awaitCaughtUp(client *node.Client) {
+func (c *cluster) awaitCaughtUp(client *nodeapi.Client) {
 	c.T.Helper()
 	c.Eventually(patience, "a recent block", func(ctx context.Context) error {
 		info, err := client.Info(ctx)

@@ -16,6 +16,8 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/hint"
 	"roundtable/node"
+	"roundtable/node/nodelog"
+	"roundtable/node/trial"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 
 // process is a temporary nodeos. Reading from it yields its deep-mind output.
 type process struct {
-	*node.TemporaryNode
+	*trial.Node
 	log       *os.File
 	output    *os.File
 	bytesRead atomic.Int64 // bytes of output
@@ -55,14 +57,14 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	if err != nil {
 		return nil, err
 	}
-	t := node.Temporary{Program: node.Program{Path: j.Nodeos}, Places: []string{dir}, Log: p.log}
-	t.Configure = func(_ string, freeAddress func() string) (node.TemporarySetup, error) {
+	t := trial.Spec{Program: node.Program{Path: j.Nodeos}, Places: []string{dir}, Log: p.log}
+	t.Configure = func(_ string, freeAddress func() string) (trial.Setup, error) {
 		api := freeAddress()
 		addresses := []string{"--http-server-address", api, "--p2p-listen-endpoint", "127.0.0.1:0"}
-		return node.TemporarySetup{Files: files, Args: slices.Concat(origin, addresses), API: api, OpenFD3: p.openPipe}, nil
+		return trial.Setup{Files: files, Args: slices.Concat(origin, addresses), API: api, OpenFD3: p.openPipe}, nil
 	}
-	_, err = t.Start(ctx, func(n *node.TemporaryNode) error {
-		p.TemporaryNode = n
+	_, err = t.Start(ctx, func(n *trial.Node) error {
+		p.Node = n
 		return p.awaitChainID(ctx, dir)
 	})
 	if err != nil {
@@ -86,7 +88,7 @@ func (p *process) closeOutput() {
 }
 
 func (p *process) close() {
-	if p.TemporaryNode != nil {
+	if p.Node != nil {
 		p.Close()
 	}
 	p.closeOutput()
@@ -191,7 +193,7 @@ func (p *process) logTail() string {
 	lines := strings.Split(p.Output(), "\n")
 	lines = lines[max(len(lines)-tailLines, 0):]
 	for i, line := range lines {
-		lines[i] = fmt.Sprintf("%.*s", lineLength, node.Mask(line))
+		lines[i] = fmt.Sprintf("%.*s", lineLength, nodelog.Mask(line))
 	}
 	return ". Its log ends with:\n" + strings.Join(lines, "\n")
 }

@@ -10,7 +10,8 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/internal/netfault"
 	"roundtable/internal/textutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 )
 
 // maxHeadAge is how old a head block may be and still count as current. It allows for a few missed windows.
@@ -18,9 +19,9 @@ const maxHeadAge = 30 * time.Second
 
 // chainView is the API that the checks use to read the chain.
 type chainView struct {
-	api   *node.Client // nil if none is available
-	own   bool         // api is this member's node
-	stale string       // why its chain state is out of date; "" if it is current
+	api   *nodeapi.Client // nil if none is available
+	own   bool            // api is this member's node
+	stale string          // why its chain state is out of date; "" if it is current
 }
 
 func (v chainView) close() {
@@ -46,7 +47,7 @@ func (e *exam) checkChain(ctx context.Context) {
 	if e.cluster != nil && e.cluster.ChainID != "" {
 		others = append(others, chainID{"the cluster", e.cluster.ChainID})
 	}
-	var outside node.Info
+	var outside nodeapi.Info
 	if e.ChainAPI != nil {
 		var err error
 		if outside, err = e.ChainAPI.Info(ctx); err != nil {
@@ -95,7 +96,7 @@ func (e *exam) checkChain(ctx context.Context) {
 // the state just for that would take too long, so the ID may be empty without an error.
 func (e *exam) ownChainID(ctx context.Context) (chainID, error) {
 	if self, _ := e.self(); self.Node == "running" {
-		api, err := node.NewClient(node.ClientConfig{Addr: e.cfg.Node.HTTP, Timeout: requestTimeout})
+		api, err := nodeapi.New(nodeapi.Config{Addr: e.cfg.Node.HTTP, Timeout: requestTimeout})
 		if err != nil {
 			return chainID{}, err
 		}
@@ -111,20 +112,20 @@ func (e *exam) ownChainID(ctx context.Context) (chainID, error) {
 		return chainID{}, nil //nolint:nilerr // the check of the node's origin reports it
 	}
 	info, err := e.tryGenesis(ctx)
-	if errors.Is(err, node.ErrTrial) {
+	if errors.Is(err, trial.ErrFailed) {
 		e.checkFor("chain data", "").fail("use your chain's genesis.json", "%s: %v", e.origin.Text, err)
 	}
 	return chainID{"the genesis", info.ChainID}, err
 }
 
-func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
+func (e *exam) tryGenesis(ctx context.Context) (nodeapi.Info, error) {
 	program := e.nodePreview.Program
 	program.Args = nil
 	program.Home = e.cfg.Manager.Home
-	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Genesis: e.origin.Genesis})
+	return e.Host.Trial(ctx, trial.Config{Program: program, Genesis: e.origin.Genesis})
 }
 
-func (e *exam) staleReason(source string, info node.Info) string {
+func (e *exam) staleReason(source string, info nodeapi.Info) string {
 	if age := e.Host.Now().Sub(info.HeadTime.Time); age > maxHeadAge {
 		return fmt.Sprintf("the newest block of %s is %s old", source, textutil.FormatDuration(age))
 	}

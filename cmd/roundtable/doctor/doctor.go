@@ -25,14 +25,14 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/stuck"
 	"roundtable/manager"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/node/update"
 )
 
 // Options says what to examine.
 type Options struct {
-	Home        string       // absolute
-	ChainAPI    *node.Client // used while the member's node is not in sync; may be nil
+	Home        string          // absolute
+	ChainAPI    *nodeapi.Client // used while the member's node is not in sync; may be nil
 	Host        Host
 	Neighbors   []setup.Neighbor
 	Environment Environment

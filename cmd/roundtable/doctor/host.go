@@ -20,6 +20,8 @@ import (
 	"roundtable/node"
 	"roundtable/node/attach"
 	"roundtable/node/attach/running"
+	"roundtable/node/nodeapi"
+	"roundtable/node/trial"
 )
 
 // Host holds the functions that the checks use to probe the machine. Tests stub the ones they cannot control.
@@ -46,7 +48,7 @@ type Host struct {
 	// These start a nodeos.
 	CheckProgram func(ctx context.Context, p node.Program) (warnings []string, err error)
 	Rehearse     func(r attach.Rehearsal, ctx context.Context) error
-	Trial        func(ctx context.Context, c node.TrialConfig) (node.Info, error)
+	Trial        func(ctx context.Context, c trial.Config) (nodeapi.Info, error)
 }
 
 // ThisHost returns the Host of the local machine.
@@ -56,7 +58,7 @@ func ThisHost() Host {
 		Connect: timeConnect, Ping: ping, Resolver: net.DefaultResolver,
 		Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
 		Mount: running.Proc("/proc").Mount, ServerMounts: serverMounts,
-		CheckProgram: node.CheckProgram, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
+		CheckProgram: trial.CheckProgram, Rehearse: attach.Rehearsal.Run, Trial: trial.Run,
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/manager"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func (l line) addVerdict(v manager.Verdict) {
@@ -34,7 +34,7 @@ func (e *exam) listJobs(ctx context.Context) {
 }
 
 func (e *exam) checkJobs(ctx context.Context) {
-	var api *node.Client
+	var api *nodeapi.Client
 	if e.chain.unusableReason() == "" {
 		api = e.chain.api
 	}

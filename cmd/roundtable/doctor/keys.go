@@ -9,11 +9,11 @@ import (
 
 	"roundtable/chain/authority"
 	"roundtable/internal/redact"
-	"roundtable/node"
 	"roundtable/node/attach"
 	"roundtable/node/finalizer"
 	"roundtable/node/gate"
 	"roundtable/node/local"
+	"roundtable/node/nodeapi"
 )
 
 // checkSigner reads the signer's public keys without requesting a signature.
@@ -92,10 +92,10 @@ func (e *exam) checkClusterAccounts(l line) bool {
 	return true
 }
 
-func (e *exam) checkAccount(ctx context.Context, account string, schedules node.Schedules) {
+func (e *exam) checkAccount(ctx context.Context, account string, schedules nodeapi.Schedules) {
 	const fix = "give the signer that private key, or register the signer's key (regproducer)"
 	l := e.checkFor("signing key", account)
-	var registered []node.Producer
+	var registered []nodeapi.Producer
 	registration, found, readErr := e.chain.api.Registration(ctx, account)
 	unregistered := !found && registration.Name != ""
 	keysKnown := !slices.Contains(registration.Keys, "") // the contract's table may omit them

@@ -15,6 +15,7 @@ import (
 	"roundtable/internal/security"
 	"roundtable/node"
 	"roundtable/node/attach"
+	"roundtable/node/trial"
 	"roundtable/node/update"
 )
 
@@ -110,12 +111,12 @@ func (e *exam) checkNextProgram(ctx context.Context, l line) bool {
 	if e.cfg.MaySign() {
 		warnings, err = e.Host.CheckProgram(ctx, p)
 	} else {
-		err = node.CheckRuns(ctx, p)
+		err = trial.CheckRuns(ctx, p)
 	}
 	switch {
-	case errors.Is(err, node.ErrCannotLoad), errors.Is(err, node.ErrCannotRun):
+	case errors.Is(err, node.ErrCannotLoad), errors.Is(err, trial.ErrCannotRun):
 		l.failWith(fmt.Errorf("the node could not start again: %w", err), programFix)
-	case errors.Is(err, node.ErrGateUnsupported):
+	case errors.Is(err, trial.ErrGateUnsupported):
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
 	case err != nil:
 		l.unknown("%v", err)
@@ -185,7 +186,7 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	case err == nil && len(warnings) > 0:
 	case err == nil:
 		l.ok("%s works with the signing gate", name)
-	case errors.Is(err, node.ErrGateUnsupported):
+	case errors.Is(err, trial.ErrGateUnsupported):
 		l.fail(programFix, "%s: %v", name, err)
 	case versionErr != nil:
 		l.failWith(err, programFix)

@@ -14,12 +14,13 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Config configures a Watcher.
 type Config struct {
 	Node      string // the node's address, for messages
-	Client    *node.Client
+	Client    *nodeapi.Client
 	Producers []string         // accounts whose windows are counted; may be nil
 	Now       func() time.Time // required
 }
@@ -49,7 +50,7 @@ func New(cfg Config) *Watcher {
 	w.monitor = node.NewMonitor(node.MonitorConfig{
 		Client: cfg.Client, Producers: cfg.Producers, Now: cfg.Now,
 		Poll: chain.SlotMillis * time.Millisecond, Back: lookbackBlocks, MaxGap: lookbackBlocks,
-		OnBlock: func(b node.BlockInfo) {
+		OnBlock: func(b nodeapi.BlockInfo) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.blocks.add(b)
@@ -66,19 +67,19 @@ const lookbackBlocks = 22 * chain.WindowSlots
 type endpoint struct {
 	name, plugin string
 	provides     string // description for Status.Unknown
-	probe        func(context.Context, *node.Client) error
+	probe        func(context.Context, *nodeapi.Client) error
 }
 
 var endpoints = []endpoint{
-	{"paused", "producer_api_plugin", "whether production is paused", errorOf((*node.Client).Paused)},
-	{"peers", "net_api_plugin", "its peers", errorOf((*node.Client).Connections)},
-	{"size", "db_size_api_plugin", "how full its state database is", errorOf((*node.Client).DBSize)},
-	{"schedule", "chain_api_plugin", "the producer schedule", errorOf((*node.Client).Schedule)},
+	{"paused", "producer_api_plugin", "whether production is paused", errorOf((*nodeapi.Client).Paused)},
+	{"peers", "net_api_plugin", "its peers", errorOf((*nodeapi.Client).Connections)},
+	{"size", "db_size_api_plugin", "how full its state database is", errorOf((*nodeapi.Client).DBSize)},
+	{"schedule", "chain_api_plugin", "the producer schedule", errorOf((*nodeapi.Client).Schedule)},
 }
 
 // errorOf wraps a client method to return only its error.
-func errorOf[T any](call func(*node.Client, context.Context) (T, error)) func(context.Context, *node.Client) error {
-	return func(ctx context.Context, c *node.Client) error {
+func errorOf[T any](call func(*nodeapi.Client, context.Context) (T, error)) func(context.Context, *nodeapi.Client) error {
+	return func(ctx context.Context, c *nodeapi.Client) error {
 		_, err := call(c, ctx)
 		return err
 	}
@@ -112,7 +113,7 @@ func (w *Watcher) probe(ctx context.Context) bool {
 	unsupported := map[string]bool{}
 	for _, c := range endpoints {
 		err := c.probe(ctx, w.cfg.Client)
-		unsupported[c.name] = errors.Is(err, node.ErrUnknownEndpoint)
+		unsupported[c.name] = errors.Is(err, nodeapi.ErrUnknownEndpoint)
 		if err != nil && !unsupported[c.name] {
 			return false
 		}
@@ -202,23 +203,23 @@ func (w *Watcher) Status() Status {
 
 // Status is the machine-readable state of a node. A null field is unknown.
 type Status struct {
-	At           string       `json:"at"`
-	Node         string       `json:"node"`
-	Answers      bool         `json:"answers"` // whether it responds; other fields are from its last response
-	Version      string       `json:"version"`
-	ChainID      string       `json:"chain_id"`
-	Head         chain.Block  `json:"head"`
-	HeadAt       string       `json:"head_at"`
-	HeadProducer string       `json:"head_producer"`
-	LagSeconds   float64      `json:"lag_seconds"` // from the head's time to now
-	LIB          uint32       `json:"lib"`
-	Peers        *int         `json:"peers"`
-	Paused       *bool        `json:"paused"`
-	Finalizer    *Finalizer   `json:"finalizer"` // null if our producer has none, or without instant finality
-	DB           *node.DBSize `json:"state_database"`
-	Round        wire.Round   `json:"round"`   // same as GET /cluster/round; counted since the watch began
-	Unknown      []string     `json:"unknown"` // what is not known, and why
-	Alerts       []wire.Alert `json:"alerts"`  // what is wrong, most severe first
+	At           string          `json:"at"`
+	Node         string          `json:"node"`
+	Answers      bool            `json:"answers"` // whether it responds; other fields are from its last response
+	Version      string          `json:"version"`
+	ChainID      string          `json:"chain_id"`
+	Head         chain.Block     `json:"head"`
+	HeadAt       string          `json:"head_at"`
+	HeadProducer string          `json:"head_producer"`
+	LagSeconds   float64         `json:"lag_seconds"` // from the head's time to now
+	LIB          uint32          `json:"lib"`
+	Peers        *int            `json:"peers"`
+	Paused       *bool           `json:"paused"`
+	Finalizer    *Finalizer      `json:"finalizer"` // null if our producer has none, or without instant finality
+	DB           *nodeapi.DBSize `json:"state_database"`
+	Round        wire.Round      `json:"round"`   // same as GET /cluster/round; counted since the watch began
+	Unknown      []string        `json:"unknown"` // what is not known, and why
+	Alerts       []wire.Alert    `json:"alerts"`  // what is wrong, most severe first
 }
 
 // Finalizer is our producer's finalizer.

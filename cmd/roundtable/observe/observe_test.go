@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 )
 
@@ -110,7 +110,7 @@ func watch(t *testing.T, f *fake, producers ...string) *Watcher {
 	srv := httptest.NewServer(f)
 	t.Cleanup(srv.Close)
 	address := strings.TrimPrefix(srv.URL, "http://")
-	client, err := node.NewClient(node.ClientConfig{Addr: address})
+	client, err := nodeapi.New(nodeapi.Config{Addr: address})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func TestAHeadThatStands(t *testing.T) {
 func TestAReplacedBlock(t *testing.T) {
 	var b blocks
 	add := func(num uint32, slot chain.Slot) {
-		b.add(node.BlockInfo{Num: num, Time: node.Time{Time: time.UnixMilli(slot.UnixMilli())}})
+		b.add(nodeapi.BlockInfo{Num: num, Time: nodeapi.Time{Time: time.UnixMilli(slot.UnixMilli())}})
 	}
 	for i := range 12 {
 		add(uint32(i+1), 1200+chain.Slot(i))

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/textutil"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // Without a manager or a node, only a third-party chain API can tell whether a producer signed its last window. Such an
@@ -20,11 +20,11 @@ const (
 	graceSlots      = 4                // wait after a window for late blocks and short forks
 )
 
-// ChainAPI is the part of node.Client that public APIs serve.
+// ChainAPI is the part of nodeapi.Client that public APIs serve.
 type ChainAPI interface {
-	Info(ctx context.Context) (node.Info, error)
-	Schedule(ctx context.Context) (node.Schedules, error)
-	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
+	Info(ctx context.Context) (nodeapi.Info, error)
+	Schedule(ctx context.Context) (nodeapi.Schedules, error)
+	BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error)
 }
 
 // ChainVerdict is what the chain says about a producer.
@@ -132,12 +132,12 @@ var errNewSchedule = errors.New("the schedule has changed within the last round"
 
 // checkScheduleAround returns an error unless the blocks on both sides of an empty window fit a schedule. Otherwise the
 // window may have been another producer's. next is the first block after the window.
-func checkScheduleAround(ctx context.Context, api ChainAPI, schedule []string, next node.BlockInfo) error {
+func checkScheduleAround(ctx context.Context, api ChainAPI, schedule []string, next nodeapi.BlockInfo) error {
 	previous, err := api.BlockInfo(ctx, next.Num-1)
 	if err != nil {
 		return err
 	}
-	for _, b := range []node.BlockInfo{previous, next} {
+	for _, b := range []nodeapi.BlockInfo{previous, next} {
 		if b.Producer != schedule[b.Block().Slot.Owner(len(schedule))] {
 			return errNewSchedule
 		}

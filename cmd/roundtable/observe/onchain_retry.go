@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/backoff"
 	"roundtable/internal/clock"
 	"roundtable/internal/netfault"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // retryingAPI retries requests that a public API rejects temporarily, because of its rate limit or because a backend is
@@ -33,10 +33,10 @@ func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T,
 }
 
 func isTransient(err error) bool {
-	if errors.Is(err, node.ErrUnknownBlock) {
+	if errors.Is(err, nodeapi.ErrUnknownBlock) {
 		return true
 	}
-	if apiErr, ok := errors.AsType[*node.APIError](err); ok {
+	if apiErr, ok := errors.AsType[*nodeapi.APIError](err); ok {
 		rejected := apiErr.Status == http.StatusInternalServerError // how nodeos rejects a request
 		return !rejected && netfault.OfStatus(apiErr.Status).Passes()
 	}
@@ -45,12 +45,14 @@ func isTransient(err error) bool {
 	return kind.Passes() && !silent
 }
 
-func (p retryingAPI) Info(ctx context.Context) (node.Info, error) { return retry(ctx, p.ChainAPI.Info) }
+func (p retryingAPI) Info(ctx context.Context) (nodeapi.Info, error) {
+	return retry(ctx, p.ChainAPI.Info)
+}
 
-func (p retryingAPI) Schedule(ctx context.Context) (node.Schedules, error) {
+func (p retryingAPI) Schedule(ctx context.Context) (nodeapi.Schedules, error) {
 	return retry(ctx, p.ChainAPI.Schedule)
 }
 
-func (p retryingAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
-	return retry(ctx, func(ctx context.Context) (node.BlockInfo, error) { return p.ChainAPI.BlockInfo(ctx, num) })
+func (p retryingAPI) BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
+	return retry(ctx, func(ctx context.Context) (nodeapi.BlockInfo, error) { return p.ChainAPI.BlockInfo(ctx, num) })
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 const (
@@ -22,8 +22,8 @@ const (
 )
 
 type fakeAPI struct {
-	blocks   []node.BlockInfo
-	schedule node.Schedules
+	blocks   []nodeapi.BlockInfo
+	schedule nodeapi.Schedules
 	allowed  int // requests for blocks
 }
 
@@ -31,12 +31,12 @@ type fakeAPI struct {
 func newAPI(head chain.Slot, missed int) *fakeAPI {
 	f := &fakeAPI{allowed: 21}
 	for i := range producers {
-		f.schedule.Active.Producers = append(f.schedule.Active.Producers, node.Producer{Name: fmt.Sprint("bp", i)})
+		f.schedule.Active.Producers = append(f.schedule.Active.Producers, nodeapi.Producer{Name: fmt.Sprint("bp", i)})
 	}
 	for s := firstWindow - round; s <= head; s++ {
 		if owner := s.Owner(producers); owner != 7 && (s < firstWindow || s >= firstWindow+chain.Slot(missed)) {
-			f.blocks = append(f.blocks, node.BlockInfo{
-				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: node.Time{Time: timeOf(s)},
+			f.blocks = append(f.blocks, nodeapi.BlockInfo{
+				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: nodeapi.Time{Time: timeOf(s)},
 			})
 		}
 	}
@@ -45,16 +45,16 @@ func newAPI(head chain.Slot, missed int) *fakeAPI {
 
 func timeOf(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()).UTC() }
 
-func (f *fakeAPI) Info(context.Context) (node.Info, error) {
+func (f *fakeAPI) Info(context.Context) (nodeapi.Info, error) {
 	head := f.blocks[len(f.blocks)-1]
-	return node.Info{HeadNum: head.Num, HeadTime: head.Time}, nil
+	return nodeapi.Info{HeadNum: head.Num, HeadTime: head.Time}, nil
 }
 
-func (f *fakeAPI) Schedule(context.Context) (node.Schedules, error) { return f.schedule, nil }
+func (f *fakeAPI) Schedule(context.Context) (nodeapi.Schedules, error) { return f.schedule, nil }
 
-func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, error) {
+func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	if f.allowed--; f.allowed < 0 {
-		return node.BlockInfo{}, errors.New("too many requests")
+		return nodeapi.BlockInfo{}, errors.New("too many requests")
 	}
 	return f.blocks[num-1], nil
 }
@@ -76,8 +76,8 @@ func TestDoubtIsNoVerdict(t *testing.T) {
 	const head = firstWindow + 200
 	for want, spoil := range map[string]func(*fakeAPI){
 		"it is behind":      func(f *fakeAPI) { f.blocks = f.blocks[:len(f.blocks)-70] },
-		"no head":           func(f *fakeAPI) { f.blocks = []node.BlockInfo{{}} },
-		"no schedule":       func(f *fakeAPI) { f.schedule = node.Schedules{} },
+		"no head":           func(f *fakeAPI) { f.blocks = []nodeapi.BlockInfo{{}} },
+		"no schedule":       func(f *fakeAPI) { f.schedule = nodeapi.Schedules{} },
 		"too many requests": func(f *fakeAPI) { f.allowed = 12 },
 		"has changed":       func(f *fakeAPI) { p := f.schedule.Active.Producers; p[0], p[1] = p[1], p[0] },
 		"schedule has changed": func(f *fakeAPI) { // it puts bp0 into the empty window of bp7
@@ -99,9 +99,9 @@ type limitedAPI struct {
 	answered time.Time
 }
 
-func (l *limitedAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+func (l *limitedAPI) BlockInfo(ctx context.Context, num uint32) (nodeapi.BlockInfo, error) {
 	if time.Since(l.answered) < time.Second {
-		return node.BlockInfo{}, &node.APIError{Status: http.StatusTooManyRequests}
+		return nodeapi.BlockInfo{}, &nodeapi.APIError{Status: http.StatusTooManyRequests}
 	}
 	l.answered = time.Now()
 	return l.fakeAPI.BlockInfo(ctx, num)

@@ -10,17 +10,18 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // blocks holds the node's most recent blocks, without gaps.
 type blocks struct {
-	list []node.BlockInfo
+	list []nodeapi.BlockInfo
 }
 
 // add appends a block, first dropping any with the same or a higher number. A gap of more than a round, as after
 // genesis, means that the chain had stopped, and does not count as missed slots.
-func (b *blocks) add(next node.BlockInfo) {
-	byNumber := func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
+func (b *blocks) add(next nodeapi.BlockInfo) {
+	byNumber := func(x nodeapi.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
 	i, _ := slices.BinarySearchFunc(b.list, next.Num, byNumber)
 	b.list = b.list[:i]
 	if b.newestNum()+1 != next.Num || next.Block().Slot > b.lastSlot()+lookbackBlocks {
@@ -54,7 +55,7 @@ func (b *blocks) covers(first chain.Slot) bool {
 
 // finalSlot returns the slot of the last irreversible block; 0 if that block has not been read.
 func (b *blocks) finalSlot(v *node.View) chain.Slot {
-	i := slices.IndexFunc(b.list, func(x node.BlockInfo) bool { return x.Num == v.LIB })
+	i := slices.IndexFunc(b.list, func(x nodeapi.BlockInfo) bool { return x.Num == v.LIB })
 	if i < 0 || (v.LIBID != "" && b.list[i].Block().ID != v.LIBID) {
 		return 0
 	}

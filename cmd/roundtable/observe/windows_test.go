@@ -8,6 +8,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 func TestAForkAndAGapShowInTheCount(t *testing.T) {
@@ -16,11 +17,11 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 	ours := []string{"mybp"} // its windows begin at 1200, 1236 ...
 	v := &node.View{Running: true, LIB: 1}
 	for _, name := range schedule {
-		v.Schedule.Producers = append(v.Schedule.Producers, node.Producer{Name: name})
+		v.Schedule.Producers = append(v.Schedule.Producers, nodeapi.Producer{Name: name})
 	}
 	receive := func(num uint32, from, to chain.Slot) wire.Round {
 		for slot := from; slot <= to; slot, num = slot+1, num+1 {
-			b.add(node.BlockInfo{Num: num, Time: node.Time{Time: time.UnixMilli(slot.UnixMilli())}})
+			b.add(nodeapi.BlockInfo{Num: num, Time: nodeapi.Time{Time: time.UnixMilli(slot.UnixMilli())}})
 		}
 		a.count(&b, v, ours, to)
 		return a.round(&b, v, ours, time.UnixMilli(to.UnixMilli()))
@@ -61,7 +62,7 @@ func TestWindowsBeforeANewScheduleAreCountedByTheirBlocks(t *testing.T) {
 		var a slotTally
 		v := &node.View{Running: true}
 		for _, producer := range tc.after {
-			v.Schedule.Producers = append(v.Schedule.Producers, node.Producer{Name: producer})
+			v.Schedule.Producers = append(v.Schedule.Producers, nodeapi.Producer{Name: producer})
 		}
 		for slot := chain.Slot(1187); slot <= 1272; slot++ {
 			names := old
@@ -69,8 +70,8 @@ func TestWindowsBeforeANewScheduleAreCountedByTheirBlocks(t *testing.T) {
 				names = tc.after
 			}
 			if producer := names[slot.Owner(len(names))]; producer != tc.down {
-				at := node.Time{Time: time.UnixMilli(slot.UnixMilli())}
-				b.add(node.BlockInfo{Num: b.newestNum() + 1, Producer: producer, Time: at})
+				at := nodeapi.Time{Time: time.UnixMilli(slot.UnixMilli())}
+				b.add(nodeapi.BlockInfo{Num: b.newestNum() + 1, Producer: producer, Time: at})
 			}
 		}
 		a.count(&b, v, []string{"mybp"}, 1280)

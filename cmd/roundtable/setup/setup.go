@@ -19,6 +19,7 @@ import (
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/term"
 	"roundtable/node"
+	"roundtable/node/trial"
 )
 
 // Host holds the I/O and other dependencies of this package.
@@ -75,12 +76,12 @@ func checkNodeos(ctx context.Context, host Host, opts Options) error {
 		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", opts.Nodeos)
 		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
 	}
-	warnings, err := node.CheckProgram(ctx, node.Program{Path: path, Home: opts.Home})
+	warnings, err := trial.CheckProgram(ctx, node.Program{Path: path, Home: opts.Home})
 	for _, warning := range warnings {
 		host.printf("Warning: %s: %s", path, warning)
 	}
 	switch {
-	case errors.Is(err, node.ErrGateUnsupported):
+	case errors.Is(err, trial.ErrGateUnsupported):
 		return exit.New(exit.Failed, err.Error(), "nothing was changed; choose another binary with --nodeos")
 	case err != nil && ctx.Err() == nil:
 		host.printf("Not checked: %v", err)

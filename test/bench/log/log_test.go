@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/node"
+	"roundtable/node/nodelog"
 )
 
 const size = 256 << 20 // bytes of log in each run
@@ -102,8 +102,8 @@ func median(of []float64) float64 {
 // pipeline returns the number of blocks that the events mention.
 func pipeline(r io.Reader, log slog.Handler) (blocks int) {
 	var head uint32
-	c := node.PipelineConfig{Brief: true, OnEvent: func(e node.Event) {
-		if e.Kind == node.EventProduced || e.Kind == node.EventReceived {
+	c := nodelog.PipelineConfig{Brief: true, OnEvent: func(e nodelog.Event) {
+		if e.Kind == nodelog.EventProduced || e.Kind == nodelog.EventReceived {
 			blocks++
 			head = max(head, e.Block.Num)
 		}
@@ -111,7 +111,7 @@ func pipeline(r io.Reader, log slog.Handler) (blocks int) {
 	if log != nil {
 		c.Log = slog.New(log)
 	}
-	p := node.NewPipeline(c)
+	p := nodelog.NewPipeline(c)
 	defer p.Close()
 	if err := p.Read("stderr", r); err != nil || head == 0 || p.Stats().ByLevel["info"] == 0 {
 		panic(fmt.Sprint("nothing was read: ", err))

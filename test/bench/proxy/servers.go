@@ -20,6 +20,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/proc"
 	roundtable "roundtable/node"
+	"roundtable/node/nodeapi"
 )
 
 // install installs missing Debian packages, if permitted.
@@ -232,7 +233,7 @@ func servePublicAPI(target, listen string) error {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	client, err := roundtable.NewClient(roundtable.ClientConfig{Addr: target})
+	client, err := nodeapi.New(nodeapi.Config{Addr: target})
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"roundtable/node/nodeapi"
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/tx"
 )
 
 // Recordings do not serve tests that must restart nodeos at any block or need blocks of a certain size. For those, this
@@ -44,7 +44,7 @@ func (c *Chain) ID(number uint32) block.ID {
 }
 
 func (c *Chain) header(number uint32) []byte {
-	return pack(func(p *tx.Packer) {
+	return pack(func(p *nodeapi.Packer) {
 		p.Uint32(firstSlot + number)
 		p.Name("producer")
 		p.Uint16(0) // confirmed
@@ -61,7 +61,7 @@ func (c *Chain) Run(first, last uint32) []byte {
 
 // StartupOutput returns nodeos' startup output for a head block, including the ABI needed to decode the actions.
 func StartupOutput(head uint32) []byte {
-	abi := pack(func(p *tx.Packer) {
+	abi := pack(func(p *nodeapi.Packer) {
 		p.String("eosio::abi/1.0")
 		p.Raw([]byte{0, 1}) // no aliases, one struct
 		p.String("add")
@@ -101,14 +101,14 @@ func (c *Chain) trace(number uint32, sequence uint64) []byte {
 	data := binary.LittleEndian.AppendUint64(nil, sequence)
 	digest := sha256.Sum256(data)
 	id := c.ID(number)
-	place := pack(func(p *tx.Packer) {
+	place := pack(func(p *nodeapi.Packer) {
 		p.Raw(digest[:])
 		p.Uint32(number)
 		p.Uint32(firstSlot + number)
 		p.Uint8(1)
 		p.Raw(id[:])
 	})
-	return pack(func(p *tx.Packer) {
+	return pack(func(p *nodeapi.Packer) {
 		p.Raw(place)
 		p.Uint8(1)                   // it has a receipt
 		p.Raw(make([]byte, 6+8+8+1)) // executed, with no usage, and not scheduled
@@ -128,8 +128,8 @@ func (c *Chain) trace(number uint32, sequence uint64) []byte {
 	})
 }
 
-func pack(write func(*tx.Packer)) []byte {
-	var p tx.Packer
+func pack(write func(*nodeapi.Packer)) []byte {
+	var p nodeapi.Packer
 	write(&p)
 	packed, err := p.Bytes()
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
 
+	"roundtable/node/nodeapi"
 	"roundtable/node/reader/internal/unpack"
-	"roundtable/node/tx"
 )
 
 // These functions write nodeos' binary format.
@@ -33,8 +33,8 @@ func list(all ...[]byte) []byte   { return join(varuint(len(all)), join(all...))
 func digest(c byte) []byte        { return bytes.Repeat(u8(c), 32) }
 
 func name(text string) []byte {
-	var p tx.Packer
-	p.Name(tx.Name(text))
+	var p nodeapi.Packer
+	p.Name(nodeapi.Name(text))
 	return must(p.Bytes())
 }
 
