@@ -10,7 +10,7 @@ import (
 // wrappers, but a keeper from an older release may not.
 type wrapperBypass struct {
 	Process
-	bypass keeper.BypassWrapper
+	bypass keeper.WrapperBypass
 }
 
 // BypassWrapper returns p with signals that go to nodeos itself, even if p is a wrapper script.

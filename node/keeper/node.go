@@ -18,7 +18,7 @@ import (
 type keptNode struct {
 	Node
 	process *child.Process
-	bypass  BypassWrapper
+	bypass  WrapperBypass
 	// pipes are the read ends of the node's stdout and stderr. They are raw descriptors: an os.File would wake this
 	// process for every line that the manager reads.
 	pipes []int

@@ -48,9 +48,9 @@ func isNodeos(pid int) bool {
 	})
 }
 
-// BypassWrapper sends signals directly to a wrapped nodeos. Use one per nodeos run. The zero value is ready to use, and
+// WrapperBypass sends signals directly to a wrapped nodeos. Use one per nodeos run. The zero value is ready to use, and
 // safe for concurrent use.
-type BypassWrapper struct {
+type WrapperBypass struct {
 	mu       sync.Mutex
 	stopping *os.Process // remembered, since nodeos still writes files after closing its state
 }
@@ -58,7 +58,7 @@ type BypassWrapper struct {
 // Signal signals a nodeos that is a descendant of the child, and reports whether it did. If not, the caller should
 // signal the child, which is either nodeos itself, or a wrapper that has not started nodeos yet or has outlived it. On
 // error it returns false, so the signal still reaches the child.
-func (b *BypassWrapper) Signal(childPID int, sig syscall.Signal) bool {
+func (b *WrapperBypass) Signal(childPID int, sig syscall.Signal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	target := b.stopping
@@ -83,7 +83,7 @@ func StartWrapped(cmd *exec.Cmd) (*child.Process, error) {
 }
 
 func stopOrphan(childPID int) {
-	for b := new(BypassWrapper); b.Signal(childPID, syscall.SIGTERM); {
+	for b := new(WrapperBypass); b.Signal(childPID, syscall.SIGTERM); {
 		<-time.After(time.Second)
 	}
 }

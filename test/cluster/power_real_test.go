@@ -45,7 +45,7 @@ func (b *sandbox) fromSnapshot() {
 	s, err := b.chainOf(b.Members[0]).CreateSnapshot(b.T.Context())
 	box.Must(b.T, err)
 	file := filepath.Join(b.Dir, "snapshot.bin")
-	kit.CopyFiles(b.T, s.Path, file)
+	kit.CopyFile(b.T, s.Path, file)
 	box.Must(b.T, b.Remember(b.T.Context()))
 	for _, m := range b.Members {
 		box.EditConfig(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})

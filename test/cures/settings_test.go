@@ -134,7 +134,7 @@ func expiredCertificates(c *cluster) {
 	a := c.alert("certificate_ends", "expired")
 	c.expect("roundtable doctor", "expired")
 	for _, m := range c.Members[1:] {
-		kit.CopyFiles(c.T, c.first.Files().CAKey, in(m, a.says(`CA key as (\S+)`)))
+		kit.CopyFile(c.T, c.first.Files().CAKey, in(m, a.says(`CA key as (\S+)`)))
 		c.runOn(m, a.command("certificate renew", c.first.Home, m.Home))
 	}
 	a.ends()

@@ -40,8 +40,8 @@ func WriteFileMode[C FileContent](t TB, path string, content C, mode fs.FileMode
 	return path
 }
 
-// CopyFiles writes the content of one file to another, as WriteFile does.
-func CopyFiles(t TB, from, to string) {
+// CopyFile writes the content of one file to another, as WriteFile does.
+func CopyFile(t TB, from, to string) {
 	t.Helper()
 	WriteFile(t, to, ReadFile(t, from))
 }

@@ -13,7 +13,7 @@ func TestWriteAndReadATree(t *testing.T) {
 	dir := t.TempDir()
 	text := WriteFile(t, filepath.Join(dir, "a/text"), "one")
 	program := WriteFileMode(t, filepath.Join(dir, "program"), []byte("two"), 0o777)
-	CopyFiles(t, text, filepath.Join(Mkdir(t, dir, "b"), "copy"))
+	CopyFile(t, text, filepath.Join(Mkdir(t, dir, "b"), "copy"))
 	must(t, os.Symlink("missing", filepath.Join(dir, "link")))
 
 	if got := FileTree(t, dir); !maps.Equal(got, map[string]string{"a/text": "one", "b/copy": "one", "program": "two"}) {

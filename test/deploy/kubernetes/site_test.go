@@ -49,7 +49,7 @@ func buildImage(t *testing.T) string {
 	}
 	dir, image := t.TempDir(), uniqueName()
 	for _, name := range []string{"Dockerfile", ".dockerignore"} {
-		kit.CopyFiles(t, filepath.Join(root, name), filepath.Join(dir, name))
+		kit.CopyFile(t, filepath.Join(root, name), filepath.Join(dir, name))
 	}
 	for _, name := range []string{"roundtable", "simnodeos"} {
 		must(t, os.Symlink(filepath.Join(filepath.Dir(cluster.program), name), filepath.Join(kit.Mkdir(t, dir, "bin"), name)))
