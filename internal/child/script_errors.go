@@ -25,6 +25,9 @@ func firstLine(path string) []byte {
 	return line
 }
 
+// ErrLineEndings means that a script was not started because it has Windows line endings.
+var ErrLineEndings = errors.New("has Windows line endings (CRLF)")
+
 // checkLineEndings refuses a script with Windows line endings. It would fail with a misleading error about another
 // file, or run with a carriage return after every command.
 func checkLineEndings(path string) error {
@@ -37,10 +40,10 @@ func checkLineEndings(path string) error {
 // lineEndingsError is an ENOEXEC, since the program's file is at fault, and not the host.
 type lineEndingsError struct{ path string }
 
-func (lineEndingsError) Is(target error) bool { return target == syscall.ENOEXEC }
+func (lineEndingsError) Unwrap() []error { return []error{ErrLineEndings, syscall.ENOEXEC} }
 
 func (e lineEndingsError) Error() string {
-	return e.path + " has Windows line endings (CRLF); convert it with dos2unix"
+	return fmt.Sprintf("%s %v; convert it with dos2unix", e.path, ErrLineEndings)
 }
 
 // CheckProgramFile returns why a program cannot be started, as far as its file tells. It runs nothing.

@@ -170,7 +170,8 @@ func cannotRun(err error) bool {
 	if failure, ok := errors.AsType[*child.HelperError](err); ok && failure.Err == nil {
 		return failure.Code > 0
 	}
-	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
+	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) ||
+		errors.Is(err, child.ErrLineEndings)
 }
 
 // canReadState tests, on an empty chain, whether one nodeos can load the state written by another.

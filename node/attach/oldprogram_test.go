@@ -39,6 +39,7 @@ func TestDetachChecksTheOldProgram(t *testing.T) {
 		"another build":     {old: nodeos("v1.2.2", "b"), want: []string{refused, "cannot read the state"}},
 		"removed":           {want: []string{refused, "does not run", "--nodeos PATH"}},
 		"a missing library": {old: "#!/bin/sh\nexit 127\n", want: []string{refused, "does not run"}},
+		"Windows newlines":  {old: "#!/bin/sh\r\n", want: []string{refused, "does not run", "!cannot tell"}},
 		"no trial":          {old: "#!/bin/sh\necho v1.2.1\n", want: []string{"v1.2.1", refused + "cannot tell"}},
 		"a container": {
 			old: nodeos("v1.2.2", "a"), image: "v1.1.5", want: []string{"v1.1.5", "container bp", refused + "cannot tell"},
