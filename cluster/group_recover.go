@@ -246,7 +246,7 @@ func (m recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.broken.Load() {
 		return nil, errBroken
 	}
-	return stateSnapshot{m.view.Load().RaisedToFloor(m.how).Recovered(m.how)}, nil
+	return stateSnapshot{m.view.Load().RaisedToFloor().Recovered(m.how)}, nil
 }
 
 // copyTimeFormat formats the timestamp in the names of raft folder copies.

@@ -17,14 +17,18 @@ func (FinalizeUpgrade) Kind() string { return "cluster.finalize" }
 func (c FinalizeUpgrade) minVersion() uint32 { return c.Version }
 
 func (c FinalizeUpgrade) apply(s *State, e Entry) error {
+	c.raiseRecords(s)
+	s.addHistory(e, "cluster.finalized", s.Cluster.Name, "entry version %d; older programs can no longer be members", c.Version)
+	return nil
+}
+
+func (c FinalizeUpgrade) raiseRecords(s *State) {
 	for id, m := range s.Members {
 		if c.Members[id] == m.Incarnation && m.EntryVersion < c.Version { // a restarted manager updates its own record
 			m.EntryVersion = c.Version
 			s.Members = withMember(s.Members, m)
 		}
 	}
-	s.addHistory(e, "cluster.finalized", s.Cluster.Name, "entry version %d; older programs can no longer be members", c.Version)
-	return nil
 }
 
 // checkIncarnations returns nil if the command names the current incarnation of every member.

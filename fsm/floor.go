@@ -45,10 +45,15 @@ func (s *State) FinalizeFloor() FinalizeUpgrade {
 
 // RaisedToFloor returns the state after FinalizeFloor, for a recovery, which has no quorum to commit it. It returns s
 // if that is not below Floor.
-func (s *State) RaisedToFloor(r Recovery) *State {
+//
+// In an old state, the newest line of the history says when the lost part of the log begins (lastRecorded). A line with
+// the recovery's time would hide the payments of the lost members, so none is added.
+func (s *State) RaisedToFloor() *State {
 	if !s.BelowFloor() {
 		return s
 	}
-	next, _ := s.Apply(Entry{Index: s.Index, At: r.At, By: r.By, Command: s.FinalizeFloor()}) // it is never refused
-	return next
+	next := *s
+	next.Level = Floor
+	s.FinalizeFloor().raiseRecords(&next)
+	return &next
 }

@@ -18,7 +18,7 @@ func TestARecoveryRaisesAnOldStateToTheFloor(t *testing.T) {
 		}
 		ids := before.MemberIDs()
 		how := Recovery{By: ids[0], Lost: ids[1:], At: 9_000_000}
-		after := before.RaisedToFloor(how).Recovered(how)
+		after := before.RaisedToFloor().Recovered(how)
 		if want := max(version, Floor); after.VersionInUse() != want || after.EntryVersion() != want {
 			t.Errorf("version %d: %d is in use, and the record has %d", version, after.VersionInUse(), after.EntryVersion())
 		}
@@ -27,5 +27,17 @@ func TestARecoveryRaisesAnOldStateToTheFloor(t *testing.T) {
 				t.Errorf("version %d: job %s was disabled", version, id)
 			}
 		}
+	}
+}
+
+func TestRaisingAnOldStateDoesNotShortenTheLostLog(t *testing.T) {
+	const lastLine, recovery = 1_000_000, 9_000_000
+	before := &State{
+		Members: map[string]Member{"a": {ID: "a", EntryVersion: 8}, "b": {ID: "b", EntryVersion: 8}},
+		History: []Event{{At: lastLine, Kind: "member.started"}},
+	}
+	after := before.RaisedToFloor().Recovered(Recovery{By: "a", Lost: []string{"b"}, At: recovery})
+	if got := after.Unrecorded.Since; got != lastLine {
+		t.Errorf("the gap begins at %d, want %d", got, lastLine)
 	}
 }
