@@ -72,6 +72,36 @@ func TestWhatCountsAsAnOutage(t *testing.T) {
 	}
 }
 
+// The members of an old cluster can renew their records only after it has reached fsm.Floor.
+func TestTheFirstConfirmationWaitsForTheMembersRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0, t.TempDir())
+		defer w.end()
+		stored := w.state
+		for _, id := range members {
+			w.start(id)
+		}
+		renewed := w.state.Members
+		w.locked(func() {
+			w.state = stored
+			w.publish()
+		})
+		w.lead("a")
+		for count, id := range members {
+			time.Sleep(time.Second)
+			var confirmed bool
+			w.locked(func() { confirmed = w.state.Continuity.At != 0 })
+			if want := count >= 2; confirmed != want {
+				t.Errorf("with %d of 3 records renewed: confirmed is %v, want %v", count, confirmed, want)
+			}
+			put := fsm.PutMember{Member: renewed[id]}
+			if _, err := w.append(fsm.Entry{At: time.Now().UnixMilli(), By: id, Command: put}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
 // putBack takes an image of each host, lets the cluster go on, and then continues from the images of a majority. The
 // third host keeps running unheard, and restarts with their log later.
 func (l *ledger) putBack(rng *rand.Rand) {
