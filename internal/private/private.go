@@ -2,7 +2,8 @@
 //
 // Such output can contain any secret, in any encoding, so no filter can make it safe to publish. It stays on its host,
 // and only routes that require the role operate return it. An Output therefore gives its text to nothing but Reveal:
-// fmt and slog print a placeholder, and encoders fail. test/source/private_test.go lists the files that may call Reveal.
+// fmt and slog print a placeholder, and encoders fail. test/source/private_test.go lists the files that may call
+// Reveal.
 package private
 
 import (
