@@ -91,7 +91,7 @@ linters:
       # The stand-in, the baseline and tests stay independent of the code that they check.
       - path: _test\.go|^test/|^cmd/simnodeos/|^drill/standin/|^internal/(fsutil|child)/
         text: use internal/(fsutil|child)
-      - path: node/node_helpers_test\.go # a fake nodeos: it prints
+      - path: node/node_helpers_test\.go|internal/child/fakes_test\.go # fake programs: they print
         linters: [forbidigo]
       - text: exported method \w+\.Kind should have comment # the fsm.Command interface documents it
         linters: [revive]

@@ -358,7 +358,8 @@ func TestOperationMetricsExcludeWaiting(t *testing.T) {
 	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 0`, `roundtable_operation_age_seconds{kind="upgrade"} 0`,
 		`roundtable_operations_total{kind="rollout",outcome="expired"} 0`,
 		`roundtable_member_node_info{id="b",version="v1.2.2"} 1`, `roundtable_member_config_waits{id="b"} 0`)
-	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, operations.RequestOptions{}); err != nil {
+	hardFork := fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}
+	if _, err := w.roll(context.Background(), fsm.KindUpgrade, hardFork, operations.RequestOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	w.turn(t, fsm.StepStage, "a", "b", "c")

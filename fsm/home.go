@@ -16,7 +16,7 @@ type Home struct {
 	Trial Trial `json:"trial,omitzero"` // version 10
 }
 
-// Reported is what a member reports about its node.
+// NodeReport is what a member reports about its node.
 type NodeReport struct {
 	Tag           string `json:"tag,omitempty"`
 	Config        string `json:"config,omitempty"` // hash

@@ -97,7 +97,7 @@ type TableRow struct {
 	Value string `json:"value"`
 }
 
-// AssignmentOf is one member's part of a step.
+// Assignment is one member's part of a step.
 type Assignment struct {
 	Member      string `json:"member"`
 	Incarnation string `json:"incarnation"`       // at the step's start; if it changes, the node was restarted

@@ -25,7 +25,7 @@ func (c *fakeChain) grow() {
 	}
 	c.next++
 	c.blocks = append(c.blocks, nodeapi.BlockInfo{Num: n, ID: fmt.Sprintf("%08x-%d", n, c.next), Previous: prev, Producer: "eosio",
-		Time: nodeapi.Time{time.UnixMilli(chain.Slot(c.next + 1000).UnixMilli())}})
+		Time: nodeapi.Time{Time: time.UnixMilli(chain.Slot(c.next + 1000).UnixMilli())}})
 }
 
 func (c *fakeChain) get(_ context.Context, num uint32) (nodeapi.BlockInfo, error) {

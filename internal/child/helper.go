@@ -18,7 +18,7 @@ const (
 	queryTimeout      = 10 * time.Second
 )
 
-// NoPatience, as Helper.Patience, kills a helper without sending SIGTERM first.
+// NoPatience is the Helper.Patience that kills a helper without sending SIGTERM first.
 const NoPatience time.Duration = -1
 
 // Helper is a program that runs to completion: a worker of ours, an operator's script, or a nodeos that only prints.

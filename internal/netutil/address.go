@@ -114,7 +114,7 @@ func (n HostNames) Knows(address string) bool {
 	return host == ThisHost || len(n.ips(host)) > 0
 }
 
-// SameAddress reports whether two addresses are known to name the same port of the same host. A wildcard stands for
+// Same reports whether two addresses are known to name the same port of the same host. A wildcard stands for
 // every address of this host.
 func (n HostNames) Same(a, b string) bool {
 	if !samePort(a, b) {
@@ -131,7 +131,7 @@ func (n HostNames) Same(a, b string) bool {
 	return slices.ContainsFunc(n.ips(first), func(ip netip.Addr) bool { return slices.Contains(n.ips(second), ip) })
 }
 
-// ContainsAddress reports whether the list has an address that is the Same as the given one.
+// Contains reports whether the list has an address that is the Same as the given one.
 func (n HostNames) Contains(list []string, address string) bool {
 	return slices.ContainsFunc(list, func(other string) bool { return n.Same(other, address) })
 }

@@ -49,7 +49,8 @@ func newWorld(t *testing.T, holder string, schedule ...string) *world {
 	}
 	w.group.State.Lease = fsm.Lease{Epoch: 1, Holder: holder}
 	w.Watchdog = New(Config{
-		ID: "a", Acts: func() bool { return true }, Node: w, Cluster: clusterOf{w.group}, Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
+		ID: "a", Acts: func() bool { return true }, Node: w, Cluster: clusterOf{w.group}, Now: func() time.Time { return w.now },
+		Log: slog.New(slog.DiscardHandler),
 		Handoff: func(_ context.Context, to, when, _ string) (uint64, error) {
 			return 0, w.did("handoff to " + to + " " + when)
 		},

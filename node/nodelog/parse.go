@@ -18,6 +18,7 @@ type Line struct {
 }
 
 const (
+	// TimeLayout is how nodeos writes a time, in its log and its API.
 	TimeLayout  = "2006-01-02T15:04:05.000"
 	threadWidth = 9 // thread name column, in bytes
 )

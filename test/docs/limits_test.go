@@ -35,7 +35,7 @@ var documentedLimits = map[string]string{
 	"a release's description":      "internal/download.maxDocumentSize",
 	"a snapshot file":              "chain/snapshotfile.maxLayers maxMemory",
 	"a backup |":                   "backup.maxFiles maxPath",
-	"an answer of nodeos":          "node.maxResponseSize maxRemoteResponseSize",
+	"an answer of nodeos":          "node/nodeapi.maxResponseSize maxRemoteResponseSize",
 	"a line of a reader's input":   "node/reader/internal/deepmind.MaxLine maxOtherLine",
 
 	"a script that members": "config.maxComparedScript",
@@ -103,7 +103,7 @@ var documentedLimits = map[string]string{
 	"an event, or":        "fsm.maxText",
 	"a member's progress": "fsm.maxPartText",
 	"a job's result |":    "fsm.maxJobText maxShortText",
-	"a line of nodeos'":   "node.maxLineSize",
+	"a line of nodeos'":   "node/nodelog.maxLineSize",
 	"a message in":        "manager/support.maxTextBytes",
 	"a notification":      "manager/announce.maxLine maxText",
 	"a member's refused":  "fsm.maxFileFaults",

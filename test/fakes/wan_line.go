@@ -156,7 +156,7 @@ func (l *Line) deliver(ctx context.Context, d *LineDirection) {
 	}
 }
 
-// LineStats returns the totals since the line was connected.
+// Stats returns the totals since the line was connected.
 func (d *LineDirection) Stats() LineStats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
