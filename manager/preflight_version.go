@@ -14,6 +14,9 @@ import (
 	"roundtable/internal/netutil"
 )
 
+var errManagerTooOld = hint.New("the running manager is too old to share a cluster with this version of Roundtable",
+	"a reload cannot upgrade it: stop all members, upgrade them, and start them again")
+
 var errClusterTooOld = hint.With(
 	errors.New("this cluster has a member that is too old for this version of Roundtable, or one that is not running"),
 	"see which with `roundtable cluster-version`; if one is too old, stop all members, upgrade them, and start them again")
@@ -26,7 +29,7 @@ func (p *preflight) checkClusterVersion(ctx context.Context) error {
 	}
 	v, err := askClusterVersion(ctx, p.cfg)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusNotFound {
-		return errClusterTooOld // it predates the route
+		return errManagerTooOld // it predates the route
 	}
 	if err != nil {
 		p.NotChecked = append(p.NotChecked, fmt.Sprintf("whether the cluster is too old for this program (%v)", err))
@@ -37,6 +40,9 @@ func (p *preflight) checkClusterVersion(ctx context.Context) error {
 	alreadyWaits := v.Newest > fsm.Floor // its successor is no worse off
 	if isAtFloor || canReachFloor || alreadyWaits {
 		return nil
+	}
+	if v.Newest < fsm.Floor {
+		return errManagerTooOld
 	}
 	return errClusterTooOld
 }

@@ -38,7 +38,8 @@ func TestAReloadIntoAnOldClusterIsRefused(t *testing.T) {
 		running := &httptest.Server{Listener: listener, Config: &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}}
 		running.Start()
 		for occasion, want := range map[PreflightReason]bool{AtReload: c.refused, AtConfigCheck: false} {
-			if _, err := Preflight(t.Context(), conf, occasion, time.Now()); errors.Is(err, errClusterTooOld) != want {
+			_, err := Preflight(t.Context(), conf, occasion, time.Now())
+			if refused := errors.Is(err, errClusterTooOld) || errors.Is(err, errManagerTooOld); refused != want {
 				t.Errorf("%s, occasion %d: got %v, want a refusal: %t", name, occasion, err, want)
 			}
 		}

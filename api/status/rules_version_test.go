@@ -60,6 +60,10 @@ func TestAClusterBelowTheFloorNamesItsMissingMember(t *testing.T) {
 	if a := f.alert("upgrade_waits", ""); a.Severity != wire.Critical || !strings.HasSuffix(a.Text, "remove: c") {
 		t.Errorf("%+v", a)
 	}
+	f.State.Lease.Holder = "c"
+	if text := f.alert("upgrade_waits", "").Text; !strings.Contains(text, "c cannot be removed") {
+		t.Errorf("got %q, want advice for a lost holder", text)
+	}
 	if f.Standing() == wire.StandingCatchingUp || f.hasAlert("upgrade_unfinalized") {
 		t.Errorf("standing %q, with %+v", f.Standing(), f.alerts())
 	}

@@ -93,7 +93,7 @@ reachable.`,
 				w.Line("server    %s", versionLine(*v.Server))
 				if v.Server.Version != v.Client.Version && len(cl.Servers()) == 1 && cl.Servers()[0].Local() {
 					w.Para("", "          ", "This machine's manager runs a different version from this command. "+
-						"Reload the members one at a time: systemctl reload "+instance.Of(localHome(cl)).Service())
+						upgradeAdvice(*v.Server, localHome(cl)))
 				}
 			case v.Error != "":
 				w.Para("", "server    ", v.Error)
@@ -106,4 +106,12 @@ reachable.`,
 
 func versionLine(v wire.Version) string {
 	return fmt.Sprintf("roundtable %s, built with %s, log entries up to version %d", v.Version, v.Go, v.EntryVersion)
+}
+
+// upgradeAdvice says how to replace the manager of a home with this program.
+func upgradeAdvice(running wire.Version, home string) string {
+	if running.EntryVersion < fsm.Floor {
+		return "It is too old to reload: stop all members, upgrade them, and start them again."
+	}
+	return "Reload the members one at a time: systemctl reload " + instance.Of(home).Service()
 }

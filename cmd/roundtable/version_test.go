@@ -7,6 +7,9 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 func TestVersionOfABuild(t *testing.T) {
@@ -62,5 +65,14 @@ func TestClientVersionNeedsNoUsableConnection(t *testing.T) {
 	code, out, errs := command("version", "--client", "--server", "https://127.0.0.1:1", "--ca", "/nowhere")
 	if code != 0 || !strings.HasPrefix(out, "client ") {
 		t.Errorf("got exit %d and %q, want 0 and the client's version", code, out+errs)
+	}
+}
+
+func TestNoReloadIsAdvisedBelowTheFloor(t *testing.T) {
+	for entryVersion, reloads := range map[uint32]bool{fsm.Floor - 1: false, fsm.Floor: true} {
+		advice := upgradeAdvice(wire.Version{EntryVersion: entryVersion}, "/home")
+		if strings.Contains(advice, "systemctl reload") != reloads {
+			t.Errorf("entry version %d: got %q", entryVersion, advice)
+		}
 	}
 }
