@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log"
 	"strings"
@@ -18,6 +20,17 @@ import (
 	"roundtable/test/box"
 	"roundtable/test/fakes"
 )
+
+// detailsPacket returns the gossip packet without which a member's heartbeats make no report.
+func detailsPacket(t *testing.T, r health.Report) []byte {
+	data, err := json.Marshal(r)
+	box.Must(t, err)
+	const marker, kind, index, count = 1, 0, 0, 1
+	packet := binary.BigEndian.AppendUint32([]byte{marker, kind}, crc32.ChecksumIEEE(data))
+	packet = append(packet, index, count, byte(len(r.Member)))
+	packet = append(packet, r.Member...)
+	return append(packet, data...)
+}
 
 // TestStrangerInGossip: a participant without membership announces that the cluster was recovered without its members and, in its own and the
 // holder's name, signed blocks that differ from the chain. This only raises alarms; no manager exits, no gate closes.
@@ -59,10 +72,14 @@ func TestStrangerInGossip(t *testing.T) {
 				Member: name, Incarnation: met.Incarnation, At: time.Now().UnixMilli(), Node: "running", Fit: true,
 				Head: chain.Block{Slot: slot, Num: 1}, Signed: chain.Block{Slot: slot - 1, Num: 1},
 			}
-			msg, err := json.Marshal(map[string]any{"id": name, "g": met.Group, "x": 1, "r": r})
+			msg, err := json.Marshal(map[string]any{"id": name, "g": met.Group, "x": 1, "p": r, "h": []int{0, 0, 0}})
 			box.Must(t, err)
+			details := detailsPacket(t, health.Report{Member: name, Incarnation: met.Incarnation})
 			for _, n := range list.Members() {
 				if strings.HasPrefix(n.Name, "m") {
+					if name != holder { // the holder's details have arrived from itself
+						_ = list.SendBestEffort(n, details)
+					}
 					_ = list.SendBestEffort(n, msg)
 				}
 			}
