@@ -111,3 +111,11 @@ func TestRefreshLearnsARotatedSecret(t *testing.T) {
 		t.Errorf("got %q, want both hidden", got)
 	}
 }
+
+func TestAStoresUserWithTheProgramsNameGarblesNoAdvice(t *testing.T) {
+	var r Redactor
+	r.Learn([]string{"roundtable", secret})
+	if got := r.Redact("see roundtable logs; " + secret); got != "see roundtable logs; ***" {
+		t.Errorf("got %q", got)
+	}
+}

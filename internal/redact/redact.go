@@ -23,6 +23,8 @@ const (
 	Hidden = "***"
 	// MinSecret is the length in bytes below which hiding a value would garble ordinary words.
 	MinSecret = 6
+	// programName may be the name of a store's user. Hiding it would garble every advised command, and so reveal it.
+	programName = "roundtable"
 )
 
 // The patterns of a private key in the old format (WIF), which has no prefix to look for.
@@ -134,7 +136,7 @@ func (r *Redactor) Learn(values []string) {
 	}
 	before := len(r.known)
 	for _, v := range values {
-		if len(v) >= MinSecret {
+		if len(v) >= MinSecret && v != programName {
 			quoted := strconv.Quote(v)
 			r.known[v], r.known[quoted[1:len(quoted)-1]] = true, true
 		}
