@@ -12,6 +12,7 @@ import (
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/term"
 	"roundtable/cmd/roundtable/view"
+	"roundtable/fsm"
 	"roundtable/internal/hint"
 )
 
@@ -104,6 +105,9 @@ func TestFullDisk(t *testing.T) {
 // TestInstalledButNotRunning: after a package upgrade, the local manager runs the old version until it is restarted.
 func TestInstalledButNotRunning(t *testing.T) {
 	o := exampleOverview()
+	for i := range o.Members {
+		o.Members[i].EntryVersion = fsm.Floor
+	}
 
 	defer func(v string) { version = v }(version)
 	for now, want := range map[string]int{"dev": 0, "v0.1.0": 0, "v0.2.0": 1} {
@@ -114,6 +118,13 @@ func TestInstalledButNotRunning(t *testing.T) {
 	}
 	if list := alertsOf(o, ""); len(list) != 0 {
 		t.Errorf("%v", list)
+	}
+	version = "v0.2.0"
+	for i := range o.Members {
+		o.Members[i].EntryVersion = fsm.Floor - 1
+	}
+	if list := alertsOf(o, "/var/lib/roundtable"); len(list) != 0 {
+		t.Errorf("got %v, want no advice to reload a member that is too old", list)
 	}
 }
 

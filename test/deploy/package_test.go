@@ -62,7 +62,7 @@ func TestRelease(t *testing.T) {
 	output(t, root, nil, "bash", "-c", `git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, copied)
 	build(copied, first)
 	output(t, copied, nil, "bash", "-ec", `git init -q; git add -f .; mkdir -p deploy/prometheus/secrets
-		echo secret | tee deploy/prometheus/secrets/token docs/notes.md web/page/notes.txt`)
+		echo secret | tee deploy/prometheus/secrets/token docs/notes.md api/web/page/notes.txt`)
 	build(copied, second)
 
 	read := func(dir, name string) string {
