@@ -64,14 +64,25 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 		e.Tried = time.Time{}
 		l[key] = e
 		switch {
-		case own.Tried.After(e.Time), crossed(own, e):
+		case crossed(own, e):
+			l.doubtStart(key, own, e, now)
+		case own.Tried.After(e.Time):
 			own.Unsure = own.Alert != nil
 			l.put(key, own, now)
 		case known && crossed(e, own):
-			e.Unsure = true
-			l.put(key, e, now)
+			l.doubtStart(key, e, own, now)
 		}
 	}
+}
+
+// doubtStart has a start sent again that has crossed with an end. The repetition may follow within crossingTime, and
+// would then seem to cross with the same end. So its entry is ordered after that time.
+func (l sentLog) doubtStart(key string, start, end entry, now time.Time) {
+	start.Unsure = true
+	l.put(key, start, now)
+	start = l[key]
+	start.At = max(start.At, end.At+crossingTime.Milliseconds())
+	l[key] = start
 }
 
 // crossed reports whether two members sent an alert's start and its end at almost the same time. Their clocks cannot
