@@ -17,7 +17,7 @@ import (
 const forever = span(time.Hour)
 
 // TestLastingFaults checks that production goes on under a fault that lasts, as long as a fit node reaches a majority,
-// and that the effects of other faults end with them.
+// and that the effects of other faults end with them. That also holds beside a wrong clock, and after an outage.
 func TestLastingFaults(t *testing.T) {
 	t.Attr("ci", "core")
 	if raced || testing.Short() {
@@ -25,23 +25,31 @@ func TestLastingFaults(t *testing.T) {
 	}
 	first, last := seedRange(t, 30)
 	for seed := first; seed <= last; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { tryLastingFault(t, seed) })
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { tryLastingFault(t, drawLastingFault(seed).withCompanion()) })
 	}
-	t.Run("dead signers beside a member without entries", func(t *testing.T) { tryLastingFault(t, 1108) })
-	t.Run("a restart that may have followed a recovery", func(t *testing.T) { tryLastingFault(t, 1140) })
+	t.Run("dead signers beside a member without entries", func(t *testing.T) { tryLastingFault(t, drawLastingFault(1108)) })
+	t.Run("a restart that may have followed a recovery", func(t *testing.T) { tryLastingFault(t, drawLastingFault(1140)) })
 }
 
-func tryLastingFault(t *testing.T, seed uint64) {
+// lastingWorld is a schedule, and the roles that were drawn for it.
+type lastingWorld struct {
+	schedule
+	ids      []string // of all members
+	nodes    []string // of the members that have a node
+	survivor string
+	fault    step // the one that lasts
+}
+
+func tryLastingFault(t *testing.T, l lastingWorld) {
 	t.Helper()
-	s := drawLastingFault(seed)
-	t.Log(s)
-	defer deterministic(seed)()
-	scheduledScenario(t, s, func(*world) {}, (*world).produceDespiteFault)
+	t.Logf("%s survives in %v", l.survivor, l.schedule)
+	defer deterministic(l.Seed)()
+	scheduledScenario(t, l.schedule, func(*world) {}, func(w *world) error { return w.produceDespiteFault(l.survivor) })
 }
 
 // drawLastingFault returns a world with one lasting fault and up to two that pass. One node, the survivor, stays usable.
 // In half of the worlds, the other nodes fail for good, too.
-func drawLastingFault(seed uint64) schedule {
+func drawLastingFault(seed uint64) lastingWorld {
 	d := dice{rand.New(rand.NewPCG(seed, 17))}
 	s := pick(d.Rand, schedule{Members: 3, Witnesses: 2}, schedule{Members: 3, Witnesses: 1},
 		schedule{Members: 3, Witnesses: 1}, schedule{Members: 3}, schedule{Members: 5, Witnesses: 2})
@@ -80,7 +88,7 @@ func drawLastingFault(seed uint64) schedule {
 		steps[i].After = d.long(50*time.Millisecond, 12*time.Second)
 	}
 	s.Steps = append([]step{{Kind: "leadership", To: pick(d.Rand, ids...)}}, steps...)
-	return s
+	return lastingWorld{schedule: s, ids: ids, nodes: nodes, survivor: survivor, fault: fault}
 }
 
 func without(ids []string, id string) []string {
@@ -125,19 +133,14 @@ func (d dice) passingFault(ids []string, survivor string) step {
 }
 
 // produceDespiteFault plays the schedule. Soon after the passing faults have ended, our next window must be signed.
-func (w *world) produceDespiteFault() error {
+func (w *world) produceDespiteFault(survivor string) error {
+	w.watchLeaseReach()
 	end := time.Now()
 	for _, st := range w.sched.Steps {
 		if err := errors.Join(w.pass(time.Duration(st.After)), w.begin(st)); err != nil {
 			return err
 		}
-		length := st.For
-		if st.Kind == "signer-dead" { // it shows only in a window of ours, and in the next one on the next node
-			length = span(2*len(w.peers.producers)) * span(6*time.Second)
-		} else if length == forever {
-			length = 0
-		}
-		if until := time.Now().Add(time.Duration(length)); until.After(end) {
+		if until := time.Now().Add(w.unrestAfter(st)); until.After(end) {
 			end = until
 		}
 	}
@@ -155,7 +158,52 @@ func (w *world) produceDespiteFault() error {
 		return err
 	}
 	w.note("the window that must be signed begins")
-	return w.signsNextWindow()
+	window := currentSlot()
+	if err := w.signsNextWindow(); err != nil {
+		return err
+	}
+	return w.hasAllBlocks(w.named(survivor).node, window, window.WindowLast())
+}
+
+// unrestAfter returns how long it takes until a step has ended, or has shown all of its effects.
+func (w *world) unrestAfter(st step) time.Duration {
+	switch {
+	case st.Kind == "signer-dead": // it shows only in a window of ours, and in the next one on the next node
+		return time.Duration(2*len(w.peers.producers)) * 6 * time.Second
+	case st.Kind == "correct-config": // an outage is recognized after 10 s
+		return 10 * time.Second
+	case st.For == forever:
+		return 0
+	}
+	return time.Duration(st.For)
+}
+
+// hasAllBlocks requires a block for each slot of a range on a node's chain.
+func (w *world) hasAllBlocks(n *node, first, last chain.Slot) error {
+	if blocks, _ := n.Signed(first, last); blocks != int(last-first+1) {
+		return fmt.Errorf("got %d blocks on the chain of %s in the %d slots from %d; %s holds the lease",
+			blocks, n.id, last-first+1, first, w.newest().Lease.Holder)
+	}
+	return nil
+}
+
+// missesAtMost lets time pass, in which only so many slots of ours may stay unsigned.
+func (w *world) missesAtMost(most int, d time.Duration) error {
+	count, err := w.signersDuring(d)
+	if count[""] > most {
+		return errors.Join(err, fmt.Errorf("got %d missed slots in %v, want at most %d; %s", count[""], d, most, w.leaseReason()))
+	}
+	return err
+}
+
+// currentSlot returns the slot of the true time.
+func currentSlot() chain.Slot { return chain.SlotAt(time.Now().UnixMilli()) }
+
+func (w *world) beginAll(steps []step) (errs error) {
+	for _, st := range steps {
+		errs = errors.Join(errs, w.begin(st))
+	}
+	return errs
 }
 
 // mustRuleOutARecovery reports the one exception to the property: all running managers were off for over 45 s, and a
@@ -205,7 +253,15 @@ func (w *world) leaseReason() string {
 // twoNodesAndAWitness runs a story once m1 holds the lease and the given member leads.
 func twoNodesAndAWitness(t *testing.T, leader string, story func(*world) error) {
 	t.Helper()
-	s := schedule{Seed: 3, Wire: span(time.Millisecond), P2P: span(10 * time.Millisecond), Producers: 2, Witnesses: 1}
+	ledScenario(t, schedule{Producers: 2, Witnesses: 1}, leader, story)
+}
+
+// ledScenario is twoNodesAndAWitness for the members and producers of a schedule.
+func ledScenario(t *testing.T, s schedule, leader string, story func(*world) error) {
+	t.Helper()
+	s.Seed = 3
+	s.Wire = span(time.Millisecond)
+	s.P2P = span(10 * time.Millisecond)
 	scheduledScenario(t, s, func(*world) {}, func(w *world) error {
 		err := errors.Join(w.pass(3*time.Second), w.begin(step{Kind: "leadership", To: leader}), w.pass(3*time.Second))
 		if w.holder() != w.named("m1") || w.leader() != w.named(leader) {
