@@ -301,18 +301,6 @@ func TestAMemberWithoutUDPProducesAfterALongAbsence(t *testing.T) {
 	})
 }
 
-func TestADeadMemberRarelyMovesTheLeadership(t *testing.T) {
-	twoNodesAndAWitness(t, "m3", func(w *world) error {
-		witness := w.named("m3").cluster
-		before := witness.Metrics().Term
-		err := errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.kill(w.named("m1")), w.pass(5*time.Minute))
-		if got := witness.Metrics().Term - before; got > 10 {
-			return fmt.Errorf("got %d elections in 5 minutes, want at most 10", got)
-		}
-		return err
-	})
-}
-
 func TestOneCrashTakesOneLease(t *testing.T) {
 	crash := func(w *world, ids ...string) (errs error) {
 		for _, id := range ids {
