@@ -83,7 +83,7 @@ func (c *Cluster) Raft() RaftStatus {
 			peer.Alive = true
 			peer.AppliedIndex = s.AppliedIndex
 		}
-		if !peer.Alive {
+		if id != c.cfg.ID && (!alive || !n.listed) {
 			peer.Trouble = c.gossip.joinError(id)
 			peer.RejectsGossip = c.gossip.isRejectedBy(id)
 		}

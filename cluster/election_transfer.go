@@ -64,7 +64,7 @@ func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Se
 	}
 	answers := make(chan answer, len(voters))
 	for _, s := range voters {
-		go func() { answers <- answer{s, c.readyToLead(ctx, s)} }()
+		go func() { answers <- answer{s, c.readyToCommit(ctx, s)} }()
 	}
 	var errs error
 	for range voters {
@@ -75,14 +75,6 @@ func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Se
 		errs = errors.Join(errs, a.err)
 	}
 	return raft.Server{}, errs
-}
-
-// readyToLead returns nil once a voter that receives gossip is ready to commit.
-func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
-	if p := c.Peers()[string(s.ID)]; p.Alive && p.Report.DeafAt != "" {
-		return fmt.Errorf("%s receives no gossip at %s", s.ID, p.Report.DeafAt)
-	}
-	return c.readyToCommit(ctx, s)
 }
 
 // readyToCommit returns nil once a voter has answered a ping and stored all entries that the log had at that moment.

@@ -67,11 +67,21 @@ func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byt
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	peer := p.peers[n.Name]
-	// Use the minimum of several probes, or one slow probe would distort the peer's clock offset for ten reports.
-	earlier := p.rtts[n.Name]
-	p.rtts[n.Name] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
-	peer.RTT = slices.Min(p.rtts[n.Name])
-	p.peers[n.Name] = peer
-	p.cached = nil
+	p.recordRTT(n.Name, rtt)
+}
+
+// recordRTT records a round trip of a probe or on a stream. The caller holds mu.
+func (g *gossip) recordRTT(id string, rtt time.Duration) {
+	if rtt <= 0 { // on a stream, two clocks measure it, and their rates differ
+		return
+	}
+	// Use the minimum of several samples, or a slow one would distort the peer's clock offset for ten reports.
+	earlier := g.rtts[id]
+	g.rtts[id] = append(earlier[max(0, len(earlier)+1-rttSamples):], rtt)
+	peer := g.peers[id]
+	if shortest := slices.Min(g.rtts[id]); shortest != peer.RTT {
+		peer.RTT = shortest
+		g.peers[id] = peer
+		g.cached = nil
+	}
 }

@@ -31,6 +31,20 @@ const (
 // checksums holds one checksum per kind of document. An empty document has checksum 0, so it is not sent initially.
 type checksums [numDocuments]uint32
 
+// versions names one version of each document by its checksum. In JSON, it is shorter than checksums.
+type versions []byte
+
+func versionsOf(documents [numDocuments]document) (v versions) {
+	for _, d := range documents {
+		v = binary.BigEndian.AppendUint32(v, d.sum)
+	}
+	return v
+}
+
+func (v versions) has(kind int, d document) bool {
+	return len(v) >= (kind+1)*crc32.Size && binary.BigEndian.Uint32(v[kind*crc32.Size:]) == d.sum
+}
+
 type document struct {
 	data []byte
 	sum  uint32

@@ -105,7 +105,7 @@ func (g *gossip) isRejectedBy(id string) bool {
 
 // addressOf returns a manager's last known address. The caller holds mu.
 func (g *gossip) addressOf(id string) string {
-	if n := g.nodes[id]; n != nil {
+	if n := g.nodes[id]; n != nil && n.Gossip != "" {
 		return n.Gossip
 	}
 	return g.savedAddresses[id]
@@ -127,12 +127,12 @@ func (g *gossip) addressesToTry(answered map[string]time.Time) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, n := range g.nodes {
-		if !n.Alive {
+		if !n.Alive && n.Gossip != "" {
 			targets = append(targets, n.Gossip)
 		}
 	}
 	for id, a := range g.savedAddresses {
-		if g.nodes[id] == nil && id != g.id {
+		if n := g.nodes[id]; (n == nil || n.Gossip == "") && id != g.id {
 			targets = append(targets, a)
 		}
 	}
@@ -220,7 +220,9 @@ func (g *gossip) addresses() map[string]string {
 	defer g.mu.Unlock()
 	known := maps.Clone(g.savedAddresses)
 	for id, n := range g.nodes {
-		known[id] = n.Gossip
+		if n.Gossip != "" {
+			known[id] = n.Gossip
+		}
 	}
 	return known
 }

@@ -6,12 +6,13 @@ import (
 	"roundtable/internal/clock"
 )
 
-// Raft dials host names, but gossip announces one IP address. If that address is wrong, the member is "deaf": it takes
-// part in raft and sends its reports, but receives no reports from the others.
+// Raft dials host names, but gossip announces one IP address. If that address is wrong or UDP is blocked, the member is
+// "deaf": it hears the others only on report streams. That costs nothing at once, but gossip is what finds new members
+// and moved ones. So the member warns of it.
 
 const (
 	hearingCheckInterval = time.Second
-	maxSilentChecks      = 5 // checks without a fresh heartbeat
+	maxSilentChecks      = 5 // checks without a fresh heartbeat by UDP
 )
 
 // watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own host
@@ -47,11 +48,11 @@ func (c *Cluster) watchHearing() {
 	}
 }
 
-// hearsAnyone reports whether any other manager's heartbeat is fresh.
+// hearsAnyone reports whether a heartbeat has recently arrived by UDP.
 func (g *gossip) hearsAnyone() bool {
 	now := g.cfg.Now()
 	for _, n := range g.snapshot() {
-		if now.Sub(n.Seen) < maxReportAge {
+		if now.Sub(n.packetAt) < maxReportAge {
 			return true
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"roundtable/cluster/health"
 	"roundtable/test/kit"
 )
@@ -34,9 +32,6 @@ func TestADeafMemberSaysSoAndAnnouncesItsNewAddress(t *testing.T) {
 		return g.members["m1"].Peers()["m3"].Report.DeafAt
 	}
 	kit.AwaitEqual(t, time.Minute, "the report of m3", deafAt, strings.Replace(cfg.GossipBind, "127.0.0.1", "127.0.0.2", 1))
-	if err := g.members["m1"].readyToLead(t.Context(), raft.Server{ID: "m3"}); err == nil || !strings.Contains(err.Error(), "no gossip") {
-		t.Errorf("got %v, want m3 to be refused as a leader", err)
-	}
 
 	address.Store("127.0.0.1")
 	kit.AwaitEqual(t, time.Minute, "the report of m3", deafAt, "")

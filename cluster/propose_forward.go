@@ -65,6 +65,8 @@ type response struct {
 	Blocks  []chain.Block `json:"blocks,omitempty"`
 	Stance  *motionReply  `json:"stance,omitempty"`
 	Lease   *fsm.Lease    `json:"lease,omitempty"` // the holder's committed lease, in reply to an extension
+
+	Meta json.RawMessage `json:"meta,omitempty"` // in reply to the opening of a report stream (gossip_stream_dial.go)
 }
 
 // codes lists the errors that are sent by name, so that errors.Is works on the other side.
@@ -124,6 +126,10 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 		_ = conn.SetReadDeadline(time.Now().Add(forwardIdleTimeout))
 		var req request
 		if err := readFrame(conn, &req); err != nil {
+			return
+		}
+		if req.opensReportStream() {
+			c.serveReportStream(conn, from, req)
 			return
 		}
 		slots <- struct{}{}

@@ -169,7 +169,7 @@ func (c *Cluster) replaceable(ctx context.Context) bool {
 			needed--
 		}
 	}
-	for i := 0; needed > 0 && needed <= len(unheard)-i; i++ { // perhaps only their gossip is blocked
+	for i := 0; needed > 0 && needed <= len(unheard)-i; i++ { // perhaps only their reports are missing
 		pingCtx, cancel := context.WithTimeout(ctx, c.cfg.StallAfter/2)
 		if c.isResponsive(pingCtx, unheard[i]) {
 			needed--

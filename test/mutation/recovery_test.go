@@ -53,7 +53,7 @@ var _ = register(
 	},
 	mutant{
 		name: "transfer: to a member that is not ready", guard: noDeadEnd, file: "cluster/election_transfer.go",
-		edits: []string{"answer{s, c.readyToLead(ctx, s)}", "answer{s, ctx.Err()}"},
+		edits: []string{"answer{s, c.readyToCommit(ctx, s)}", "answer{s, ctx.Err()}"},
 		pkg:   "test/sim", by: []string{"TestTransferToAMemberThatHangs"},
 		world: "a second transfer to a frozen member never ends, and no lease is extended",
 	},
