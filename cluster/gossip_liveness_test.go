@@ -65,6 +65,11 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	for i := range b.Has {
 		b.Has[i] = math.MaxUint32
 	}
+	b.Current = versionsOf([numDocuments]document{})
+	// Unix ms have 13 digits until the year 2286, and counters grow more slowly.
+	const largest = 9_999_999_999_999
+	b.Serial, liveness.At, liveness.OffsetMs = largest, largest, -largest
+	b.Applied, liveness.Epoch = largest, largest
 	packet, err := json.Marshal(b)
 	if err != nil || len(packet) > maxPayload {
 		t.Errorf("got a heartbeat of %d bytes and error %v, want at most %d bytes: %s", len(packet), err, maxPayload, packet)
