@@ -516,6 +516,20 @@ func TestAFileFromTheFutureDoesNotWinBackAtARestart(t *testing.T) {
 	})
 }
 
+func TestMembersWhoseClocksAreAheadDoNotWriteACorrectedTimeBack(t *testing.T) {
+	inGroup(t, func(g *group, a, b *member) {
+		leaderTime := time.Now().Add(-time.Hour).UnixMilli()
+		g.Set(func(s *fsm.State) { s.Continuity.At = leaderTime })
+		a.write("x.toml", every("1m"))
+		g.settle()
+		b.write("x.toml", every("2m"))
+		g.settle()
+		_, err := g.Apply(fsm.Entry{At: leaderTime, Command: fsm.CorrectTimes{}})
+		g.must(err)
+		g.expect()
+	})
+}
+
 func TestFilesWaitForALeaderAndAHead(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		g.locked(func() { g.down = errors.New("no leader") })

@@ -97,7 +97,7 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 		r.mu.Lock()
 		r.listed[id] = v.job
 		r.mu.Unlock()
-		outdated := job.File != nil && !touched && (v.isFromTheFuture() || v.modified.UnixMilli() <= job.File.Modified)
+		outdated := job.File != nil && !touched && (v.isFromTheFuture(state) || v.modified.UnixMilli() <= job.File.Modified)
 		lacksProgram := job.HasFile(r.cfg.Member) && job.Program == "" && r.storableProgram(state, v) != ""
 		if (job.HasFile(r.cfg.Member) || outdated) && !lacksProgram {
 			return
@@ -131,8 +131,13 @@ func (r *syncRound) putJob(ctx context.Context, v version) {
 
 // isFromTheFuture reports whether a clock that was ahead has dated the file. Such a file is the newest when it is first
 // offered, but never wins back against a later change.
-func (v version) isFromTheFuture() bool {
-	return v.undated || time.Until(v.modified) > control.ChainTimeTolerance
+//
+// This member's clock may be the one that is ahead, so the leader's last confirmation is asked too. Otherwise two such
+// members would each write their time back whenever the leader has corrected the other's.
+func (v version) isFromTheFuture(state *fsm.State) bool {
+	confirmed := state.Continuity.At
+	aheadOfLeader := confirmed != 0 && v.modified.Sub(time.UnixMilli(confirmed)) > control.ChainTimeTolerance
+	return v.undated || aheadOfLeader || time.Until(v.modified) > control.ChainTimeTolerance
 }
 
 var errSuperseded = errors.New("it is older than the version that was last in effect")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"testing"
 	"time"
 
 	"roundtable/chain"
@@ -50,5 +51,20 @@ func watchClock(ctx context.Context, frozen *freezer, g *gate, fatal func(error)
 			fatal(fmt.Errorf("%w by %v", errClockJump, jump))
 			return
 		}
+	}
+}
+
+func TestTheStartOfAMemberWhoseClockStaysAheadIsCorrectedOnce(t *testing.T) {
+	for ahead, want := range map[time.Duration]int{time.Minute: 0, time.Hour: 1} {
+		t.Run(ahead.String(), func(t *testing.T) {
+			twoNodesAndAWitness(t, "m3", func(w *world) error {
+				m := w.named("m2")
+				err := errors.Join(w.kill(m), m.clock.set(ahead), w.start(m), w.pass(3*time.Minute))
+				if got := len(w.told("clock.corrected")); got != want {
+					return fmt.Errorf("got %d events clock.corrected in 3 minutes, want %d", got, want)
+				}
+				return err
+			})
+		})
 	}
 }
