@@ -48,7 +48,7 @@ type membershipInput struct {
 	group     string
 	servers   []raft.Server
 	nodes     map[string]Node      // known to gossip, without this member
-	since     map[string]time.Time // when this leader last saw each member's liveness change
+	since     map[string]time.Time // when this member last saw each member's liveness change
 	removed   map[string]bool      // removed by an operator
 	nonvoter  map[string]bool      // members whose vote an operator revoked
 	applied   uint64
@@ -333,19 +333,13 @@ func nonvoters(s *fsm.State) map[string]bool {
 func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 	c.transport.rejectedBy.Store(nil) // from an earlier term
 	verified := authCache{of: map[string]authResult{}}
-	since := map[string]time.Time{}
-	alive := map[string]bool{}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		now := c.cfg.Now()
 		nodes := c.gossip.snapshot()
 		servers := c.servers()
-		for _, id := range append(keys(nodes), ids(servers)...) {
-			if _, ok := since[id]; !ok || alive[id] != nodes[id].Alive {
-				since[id], alive[id] = now, nodes[id].Alive
-			}
-		}
+		since := c.liveness.observe(nodes, servers, c.QuorumSince(), now)
 		state, _ := c.View()
 		c.verifyAddresses(ctx, &verified, state, servers, nodes)
 		in := membershipInput{

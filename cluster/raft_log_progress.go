@@ -33,14 +33,17 @@ func (p *logProgress) lagging(now time.Time) bool {
 	return now.Sub(p.since) > catchUpTimeout
 }
 
-// watchProgress keeps c.overdueIndex up to date, and logs when the log stops or resumes.
+// watchProgress keeps c.overdueIndex, c.quorum and c.liveness up to date, and logs when the log stops or resumes.
 func (c *Cluster) watchProgress() {
 	var progress logProgress
 	stuck := false
 	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
+		nodes := c.gossip.snapshot()
+		c.observeQuorum()
+		c.liveness.observe(nodes, c.servers(), c.QuorumSince(), c.cfg.Now())
 		var overdue uint64
 		own := c.raft.AppliedIndex()
-		highest := c.highestApplied()
+		highest := c.highestApplied(nodes)
 		now := time.Now() // read last, so that a wait for the indexes does not count as time to catch up
 		progress.observe(own, highest, now)
 		if progress.lagging(now) && !c.IsLeader() {
@@ -59,8 +62,8 @@ func (c *Cluster) watchProgress() {
 }
 
 // highestApplied returns the highest applied index among the other live members of this group.
-func (c *Cluster) highestApplied() (best uint64) {
-	for id, n := range c.gossip.snapshot() {
+func (c *Cluster) highestApplied(nodes map[string]Node) (best uint64) {
+	for id, n := range nodes {
 		if c.isMember(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < maxReportAge {
 			best = max(best, n.Applied)
 		}

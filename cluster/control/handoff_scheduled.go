@@ -21,7 +21,6 @@ const maxHandoffDelay = 3 * time.Minute
 // scheduledHandoffLeader starts planned handoffs when they are due; it runs only while this member leads.
 type scheduledHandoffLeader struct {
 	*Manager
-	since time.Time
 }
 
 func (*scheduledHandoffLeader) Name() string { return "planned handoffs" }
@@ -39,7 +38,7 @@ func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (t
 		if c.clockOff() {
 			continue
 		}
-		if fire, ok := planScheduledHandoff(s, c.cluster.Peers(), id, c.since, now); ok {
+		if fire, ok := planScheduledHandoff(s, c.cluster.Peers(), id, c.cluster.QuorumSince(), now); ok {
 			errs = errors.Join(errs, Propose(ctx, c.cluster, fire, ""))
 			s, _ = c.cluster.View()
 		}
@@ -47,10 +46,9 @@ func (c *scheduledHandoffLeader) Reconcile(ctx context.Context, s *fsm.State) (t
 	return nextRun, errs
 }
 
-// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits until it is unblocked. leaderSince is
-// when this member became the leader.
+// planScheduledHandoff decides whether a due handoff starts, is skipped, or waits until it is unblocked.
 func planScheduledHandoff(
-	s *fsm.State, peers map[string]health.Peer, id string, leaderSince, now time.Time,
+	s *fsm.State, peers map[string]health.Peer, id string, quorumSince, now time.Time,
 ) (fsm.FireHandoff, bool) {
 	h := s.Handoffs[id]
 	deadline := time.UnixMilli(h.At).Add(maxHandoffDelay)
@@ -76,7 +74,7 @@ func planScheduledHandoff(
 	}
 	switch {
 	case now.After(deadline):
-		if leaderSince.After(deadline) {
+		if quorumSince.After(deadline) {
 			reason = "the cluster had no leader at that time"
 		}
 		reason = cmp.Or(reason, "it could not be started in time")

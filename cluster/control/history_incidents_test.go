@@ -195,7 +195,8 @@ func TestARefusalOfNodeosLeavesOneLine(t *testing.T) {
 func TestAMemberIsLostAndBack(t *testing.T) {
 	g := newGroup(world())
 	m := newMachine(t, g, "a", incA)
-	c := &presenceLeader{Manager: m.Manager, since: time.UnixMilli(chain.Slot(50).UnixMilli())}
+	g.QuorumBegan = time.UnixMilli(chain.Slot(50).UnixMilli())
+	c := &presenceLeader{m.Manager}
 	pass := func(here bool, from, to chain.Slot) {
 		for m.slot = from; m.slot <= to; m.slot++ {
 			for id, p := range g.Reports {
@@ -268,7 +269,8 @@ func TestALostMemberThatReturnsAsTheLeaderIsBack(t *testing.T) {
 	if _, err := g.Propose(t.Context(), lost, ""); err != nil {
 		t.Fatal(err)
 	}
-	m.reconcile(t, &presenceLeader{Manager: m.Manager, since: testNow})
+	g.QuorumBegan = testNow
+	m.reconcile(t, &presenceLeader{m.Manager})
 	if got := g.State.Incident(fsm.MemberLost, "a").Kind; got != fsm.MemberBack {
 		t.Errorf("got %s as its newest line, want %s", got, fsm.MemberBack)
 	}

@@ -39,6 +39,7 @@ func TestTheLeaderKeepsAVersionThatWasChosenByHand(t *testing.T) {
 			}
 
 			leader := newMachine(t, group, "a", incA)
+			leader.leading.Store(true)
 			c := &wrongVersionController{Coordinator: leader.Coordinator}
 			leader.reconcile(t, c)
 			c.since["b"] = testNow.Add(-time.Minute)

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/notify"
 )
@@ -76,6 +79,7 @@ type Coordinator struct {
 	waiting   waitReasons[uint64] // why operations are waiting
 	plans     waitReasons[string] // why due plans have not fired
 
+	leading      notify.Value[bool]   // Lead is planning
 	snapshotWait notify.Value[string] // see SnapshotReason
 	restores     *snapshotRestores
 }
@@ -114,10 +118,13 @@ func (c Config) validate() error {
 
 // Run performs this member's part of operations until ctx is canceled, then waits for running work.
 func (m *Coordinator) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { m.lease.Loop(ctx, &rolloutController{Coordinator: m}, m.leadingChanged) })
+	wg.Go(func() { m.lease.Loop(ctx, &wrongVersionController{Coordinator: m}, m.leadingChanged) })
 	if m.node == nil {
 		return
 	}
-	var wg sync.WaitGroup
 	rolling := newRollingMember(m)
 	wg.Go(func() {
 		m.lease.Loop(ctx, rolling, m.node.Changed, rolling.changed)
@@ -135,25 +142,51 @@ func (m *Coordinator) Run(ctx context.Context) {
 		wg.Go(func() { m.takeSnapshots(ctx) })
 	}
 	wg.Go(func() { m.lease.Loop(ctx, &updaterReporter{m}, m.updater.Changed) })
-	wg.Wait()
 }
 
 // Lead plans the cluster's operations until ctx is canceled; it runs only while this member leads. since is when the
 // leader's barrier completed.
 func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
+	if !m.awaitReports(ctx, since) {
+		return
+	}
+	m.leading.Store(true)
+	defer m.leading.Store(false)
 	var wg sync.WaitGroup
 	for _, c := range []control.Controller{
-		&operationLeader{Coordinator: m, since: since, refused: map[uint64]uint64{}, logged: map[uint64]string{}},
-		&planLeader{Coordinator: m, since: since},
-		&timeCorrector{Coordinator: m, since: since},
+		&operationLeader{Coordinator: m, refused: map[uint64]uint64{}, logged: map[uint64]string{}},
+		&planLeader{Coordinator: m},
+		&timeCorrector{Coordinator: m},
 		&sweepController{Coordinator: m},
-		&rolloutController{Coordinator: m},
-		&wrongVersionController{Coordinator: m},
-		&forkFollower{Coordinator: m, since: since},
+		&forkFollower{Coordinator: m},
 	} {
 		wg.Go(func() { m.lease.Loop(ctx, c) })
 	}
 	wg.Wait()
+}
+
+// reportPollInterval is how often awaitReports looks for new reports.
+const reportPollInterval = 20 * time.Millisecond
+
+// awaitReports waits for a report from after the barrier from every member that was heard lately. Whatever caused the
+// election may have killed a member that still looks alive, or silenced one that is. The wait ends when the older
+// reports are no longer fresh. It returns false if ctx has ended.
+func (m *Coordinator) awaitReports(ctx context.Context, barrier time.Time) bool {
+	isAwaited := func(p health.Peer) bool { return !p.Seen.After(barrier) && barrier.Sub(p.Seen) < quorumGrace }
+	for m.now().Sub(barrier) <= control.Fresh {
+		if !slices.ContainsFunc(slices.Collect(maps.Values(m.cluster.Peers())), isAwaited) {
+			break
+		}
+		if !control.Sleep(ctx, reportPollInterval) {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *Coordinator) leadingChanged() <-chan struct{} {
+	_, changed := m.leading.Watch()
+	return changed
 }
 
 // maxClockDifference is how far two clocks may differ if there is no third one to compare with.

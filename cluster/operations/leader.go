@@ -17,7 +17,6 @@ import (
 // It calls Config.Hold with "plan "+step before it proposes a decision for an operation at that step.
 type operationLeader struct {
 	*Coordinator
-	since   time.Time
 	refused map[uint64]uint64 // count of refused handoffs per operation; part of the idempotency key
 	logged  map[uint64]string // by operation: last logged reason for waiting, without numbers
 }
@@ -49,7 +48,7 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 			reasons[o.ID] = leaderClockOff
 			continue
 		}
-		in := planInput{state: s, op: o, peers: c.cluster.Peers(), at: c.now(), since: c.since}
+		in := c.currentInput(s, o)
 		d := serializeHalts(in, plan(in))
 		if d.wait != "" {
 			if d.isProblem {
@@ -125,8 +124,8 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 	}
 	c.log.Debug("refused", "operation", o.ID, logkey.Err, err)
 	s, _ := c.cluster.View()
-	if now := c.now(); now.UnixMilli() > max(o.Deadline, c.planView(s, o).stabilityDeadline()) &&
-		now.Sub(c.since) > newLeaderGrace && !awaitsBlock(o) {
+	overdue := c.now().UnixMilli() > max(o.Deadline, c.planView(s, o).stabilityDeadline())
+	if overdue && !c.currentInput(s, o).quorumIsNew() && !awaitsBlock(o) {
 		err = control.Expire(ctx, c.cluster, o)
 	}
 	return true, err

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -54,6 +55,63 @@ func TestABackupThatWaitsDoesNotFloodTheLog(t *testing.T) {
 	})
 }
 
+func TestANewLeaderAwaitsOnlyMembersThatWereHeardLately(t *testing.T) {
+	for silence, want := range map[time.Duration]time.Duration{
+		-time.Millisecond: 0, time.Millisecond: control.Fresh + reportPollInterval, quorumGrace: 0,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			m := newMachine(t, newGroup(world()), "a", incA)
+			m.now = func() time.Time { return testNow.Add(time.Since(began)) }
+			m.group.Report(func(id string, p *health.Peer) {
+				p.Seen = testNow.Add(time.Millisecond)
+				if id == "b" {
+					p.Seen = testNow.Add(-silence)
+				}
+			})
+			m.awaitReports(t.Context(), testNow)
+			if got := time.Since(began); got != want {
+				t.Errorf("after a silence of %s: waited %s, want %s", silence, got, want)
+			}
+		})
+	}
+}
+
+func TestAWrongVersionIsCorrectedWithPausesThatOutliveLeaders(t *testing.T) {
+	ended := func(kind, actor string, ago time.Duration) fsm.Operation {
+		return fsm.Operation{
+			Kind: kind, Actor: actor, Outcome: fsm.Failed, Started: testNow.Add(-ago).UnixMilli(),
+			Roll: &fsm.Roll{Members: []string{"b"}},
+		}
+	}
+	old := ended(fsm.KindRestart, "", time.Hour)
+	recent := ended(fsm.KindRestart, "", 90*time.Second)
+	for name, c := range map[string]struct {
+		before []fsm.Operation
+		leads  bool
+		want   int
+	}{
+		"the first attempt":      {nil, true, 1},
+		"a follower":             {nil, false, 0},
+		"within the first pause": {[]fsm.Operation{ended(fsm.KindRestart, "", time.Second)}, true, 0},
+		"after the first pause":  {[]fsm.Operation{recent}, true, 1},
+		"within the second":      {[]fsm.Operation{old, recent}, true, 0},
+		"after another upgrade":  {[]fsm.Operation{old, recent, ended(fsm.KindUpgrade, "admin", time.Second)}, true, 1},
+		"after an operator's":    {[]fsm.Operation{ended(fsm.KindRestart, "admin", time.Second)}, true, 1},
+	} {
+		s, peers := world()
+		s.Homes = map[string]fsm.Home{"b": {Tag: "v2", Reported: fsm.NodeReport{Tag: "v1"}}}
+		s.Operations = c.before
+		m := newMachine(t, newGroup(s, peers), "a", incA)
+		m.leading.Store(c.leads)
+		since := map[string]time.Time{"b": testNow.Add(-time.Minute)}
+		m.reconcile(t, &wrongVersionController{Coordinator: m.Coordinator, since: since})
+		if got := len(m.group.Log); got != c.want {
+			t.Errorf("%s: got %d restarts, want %d", name, got, c.want)
+		}
+	}
+}
+
 // TestAWrongClockEndsNothing: a leader whose clock is ahead would expire steps too early.
 func TestAWrongClockEndsNothing(t *testing.T) {
 	for _, off := range []bool{false, true} {
@@ -61,7 +119,7 @@ func TestAWrongClockEndsNothing(t *testing.T) {
 		w.s.Operations = append(w.s.Operations, w.op)
 		m := newMachine(t, newGroup(w.s, w.peers), "a", incA)
 		m.now, m.manager.off = func() time.Time { return w.at }, off
-		m.reconcile(t, &operationLeader{Coordinator: m.Coordinator, since: w.since, logged: map[uint64]string{}})
+		m.reconcile(t, &operationLeader{Coordinator: m.Coordinator, logged: map[uint64]string{}})
 		if got := len(m.group.Log) > 0; got == off {
 			t.Errorf("a wrong clock %v: %+v", off, m.group.Log)
 		}

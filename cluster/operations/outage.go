@@ -33,7 +33,7 @@ func (p *planView) noneIsFit() bool {
 			return false
 		}
 	}
-	return heard && p.at.Sub(p.since) > newLeaderGrace
+	return heard && !p.quorumIsNew()
 }
 
 // nothingToProtect reports whether an operator's request may proceed without a holder, because no member is fit or the

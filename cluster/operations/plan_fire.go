@@ -74,7 +74,7 @@ func (in fireInput) missedReason(d planStatus, last fsm.Operation) string {
 	switch {
 	case last.Ended != 0 && last.Ended >= deadline.Add(-firePollInterval).UnixMilli():
 		return fmt.Sprintf("its previous run, %s %d, was still running", last.Kind, last.ID)
-	case in.since.Add(newLeaderGrace).After(deadline):
+	case in.since.Add(quorumGrace).After(deadline):
 		return "the cluster had no leader at that time"
 	}
 	return "it could not start in time"

@@ -18,7 +18,6 @@ import (
 // members have had time to report.
 type planLeader struct {
 	*Coordinator
-	since        time.Time
 	refusedPlans map[string]refusedPlan
 }
 
@@ -43,8 +42,8 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	reasons := map[string]string{}
 	defer func() { c.plans.set(reasons) }()
 	globalReason := c.clockProblem()
-	if globalReason == "" && now.Sub(c.since) < newLeaderGrace {
-		globalReason = "the leader was only just elected"
+	if globalReason == "" && c.currentInput(s, fsm.Operation{}).quorumIsNew() {
+		globalReason = "the cluster has only just reached a majority"
 	}
 	var errs error
 	for _, id := range firingOrder(s.Plans) {
@@ -56,7 +55,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 			errs = errors.Join(errs, control.Propose(ctx, c.cluster, *move, ""))
 			continue
 		}
-		fire, reason := planFire(c.fireInputFor(s, plan, c.since))
+		fire, reason := planFire(c.fireInputFor(s, plan, c.cluster.QuorumSince()))
 		if refused := c.refusedPlans[id]; fire != nil && globalReason != "" {
 			fire = nil
 			reason = globalReason
@@ -88,7 +87,7 @@ func firingOrder(plans map[string]fsm.Plan) []string {
 	})
 }
 
-// fireInputFor returns planFire's input; since is when this leader took over.
+// fireInputFor returns planFire's input; since is as in planInput.
 func (m *Coordinator) fireInputFor(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
 	in := planInput{state: s, peers: m.cluster.Peers(), at: m.now(), since: since}
 	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskLimit(p.Name, 0)}

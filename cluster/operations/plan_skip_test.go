@@ -75,11 +75,11 @@ func TestASkipLeavesTheNewestRunDue(t *testing.T) {
 
 func TestASkipNamesOnlyAKnownReason(t *testing.T) {
 	late := plan(func(p *fsm.Plan) { p.Late = (10 * time.Minute).Milliseconds() })
-	newLeader := seen(func(w *operationFixture) { w.since = w.at.Add(-time.Minute) })
+	newQuorum := seen(func(w *operationFixture) { w.since = w.at.Add(-time.Minute) })
 	for want, change := range map[string]func(*planned){
 		"backup 9, is still running":  started(9, fsm.Running, "b", 0),
 		"backup 9, was still running": started(9, fsm.Done, "b", time.Second),
-		"had no leader":               newLeader,
+		"had no leader":               newQuorum,
 		"could not start in time":     started(9, fsm.Done, "b", 30*time.Minute),
 	} {
 		got := plans(late, dueIn(-20*time.Minute), change).decide()

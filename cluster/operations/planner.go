@@ -17,7 +17,7 @@ type planInput struct {
 	op    fsm.Operation // the operation being planned
 	peers map[string]health.Peer
 	at    time.Time
-	since time.Time // when this leader took over
+	since time.Time // see control.Cluster.QuorumSince; zero if only a request is checked
 
 	requested bool // op is an operator's request that is not in the log yet
 }
@@ -58,6 +58,17 @@ func newPlanView(in planInput) planView {
 }
 
 func (p *planView) millis() int64 { return p.at.UnixMilli() }
+
+// quorumGrace is how long the members get to report and to catch up on their work after a time without a majority.
+const quorumGrace = 10 * time.Second
+
+// quorumIsNew reports whether it is too early to judge members by their silence, or by a deadline.
+func (in planInput) quorumIsNew() bool { return in.at.Sub(in.since) <= quorumGrace }
+
+// currentInput returns what this member knows now, for planning as the leader.
+func (m *Coordinator) currentInput(s *fsm.State, o fsm.Operation) planInput {
+	return planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now(), since: m.cluster.QuorumSince()}
+}
 
 // late reports whether the step's deadline has passed.
 func (p *planView) late() bool { return p.millis() > p.op.Deadline }
@@ -124,8 +135,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.snapshotWaitReason(); other != "" {
 		return p.waitBecause("%s", other)
 	}
-	if p.millis() <= max(deadline, p.since.Add(newLeaderGrace).UnixMilli(),
-		p.snapshotWaitDeadline(), p.stabilityDeadline()) {
+	if p.quorumIsNew() || p.millis() <= max(deadline, p.snapshotWaitDeadline(), p.stabilityDeadline()) {
 		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)

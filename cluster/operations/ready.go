@@ -120,15 +120,15 @@ func isReaderWithStoppedNode(p health.Peer) bool {
 // alive reports whether a member's manager is alive, even if its node is down.
 func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
-// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this leader
-// took over are ignored, because a member that died along with the previous leader looks alive for another second.
+// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before the quorum
+// began are ignored, because a member that died at that time looks alive for another second.
 func (p *planView) absenceReason(id string) string {
 	peer := p.peers[id]
 	switch {
 	case !peer.Alive || p.at.Sub(peer.Seen) > control.Fresh || peer.Report.Incarnation != p.state.Members[id].Incarnation:
 		return "is not alive"
 	case !peer.Seen.After(p.since):
-		return "has not reported to the new leader yet"
+		return "has not reported since the cluster reached a majority"
 	case p.lostLeaseSince(id, peer.Seen):
 		return "has not reported since it lost the lease"
 	}

@@ -163,10 +163,11 @@ func TestPlanReason(t *testing.T) {
 	})
 	look := func(since time.Time) {
 		t.Helper()
-		m.reconcile(t, &planLeader{Coordinator: m.Coordinator, since: since})
+		m.group.QuorumBegan = since
+		m.reconcile(t, &planLeader{Coordinator: m.Coordinator})
 	}
 	look(testNow)
-	if due, later := m.PlanReason("due"), m.PlanReason("later"); !strings.Contains(due, "has not reported to the new leader yet") || later != "" {
+	if due, later := m.PlanReason("due"), m.PlanReason("later"); !strings.Contains(due, "since the cluster reached a majority") || later != "" {
 		t.Errorf("due: %q, later: %q", due, later)
 	}
 	look(testNow.Add(-time.Hour))

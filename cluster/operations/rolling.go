@@ -24,8 +24,7 @@ const (
 
 const (
 	maxHandOverTries = 3
-	newHolderGrace   = 5 * time.Second  // a member that became the holder this recently keeps production
-	newLeaderGrace   = 10 * time.Second // a new leader waits this long for reports before failing an operation
+	newHolderGrace   = 5 * time.Second // a member that became the holder this recently keeps production
 	// armBlocks is how many blocks in advance the nodes are told to pause at a hard fork. From then on no other
 	// operation starts.
 	armBlocks = fsm.HardForkArmBlocks

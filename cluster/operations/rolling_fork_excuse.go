@@ -98,7 +98,7 @@ func (p *rollPlan) excuse(part fsm.Assignment, why string) decision {
 // endForkWait ends the wait for the block if no member has done so in time. If only newcomers have a running node, the
 // operation fails, and forkFollower requests it again with them.
 func (p *rollPlan) endForkWait() (d decision, ok bool) {
-	if !p.withinBlocks(triggerCutoffBlocks) || p.at.Sub(p.since) <= newLeaderGrace {
+	if !p.withinBlocks(triggerCutoffBlocks) || p.quorumIsNew() {
 		return d, false
 	}
 	runs := func(id string) bool { return p.alive(id) && p.peers[id].Report.Node == "running" }

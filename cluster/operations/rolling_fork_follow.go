@@ -16,14 +16,13 @@ import (
 // wrongVersionController, since the state already says what it should run.
 type forkFollower struct {
 	*Coordinator
-	since time.Time // when this leader took over
 }
 
 func (*forkFollower) Name() string { return "hard fork" }
 
 // Reconcile starts at most one upgrade.
 func (c *forkFollower) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	p := newPlanView(planInput{state: s, peers: c.cluster.Peers(), at: c.now(), since: c.since})
+	p := newPlanView(c.currentInput(s, fsm.Operation{}))
 	roll := p.repeatedFork()
 	if roll == nil {
 		roll = p.catchUpUpgrade()

@@ -135,7 +135,7 @@ func (p *rollPlan) finishOnLastMember() decision {
 		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over in time", last))
 	}
 	if reason := cmp.Or(p.notProducingReason(), control.Unfit(p.state, last, p.peers[last], p.best, p.at, false)); reason != "" {
-		if p.millis() > max(p.planDeadline(), p.since.Add(newLeaderGrace).UnixMilli()) {
+		if p.millis() > p.planDeadline() && !p.quorumIsNew() {
 			return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over: %s", last, reason))
 		}
 		return p.waitBecause("waiting for %s to take over: %s", last, reason)

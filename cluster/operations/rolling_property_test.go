@@ -21,7 +21,7 @@ type model struct {
 	t       *rapid.T
 	s       *fsm.State
 	at      time.Time
-	since   time.Time // start of the current leadership
+	since   time.Time // start of the quorum
 	members map[string]*modelMember
 	id      uint64 // of the operation
 	lives   int

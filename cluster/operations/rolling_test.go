@@ -254,7 +254,7 @@ func TestPlanRolling(t *testing.T) {
 		"one standby alone":                     {validated(restart).with(func(w *operationFixture) { w.op.Roll.Members = []string{"b"} }).dead("c"), "turn restart of b for 1m0s"},
 		"no lease":                              {validated(restart).with(func(w *operationFixture) { w.s.Lease.Released = true }), "wait: nobody holds the lease"},
 		"no lease for long":                     {validated(restart).with(func(w *operationFixture) { w.s.Lease.Released = true }).later(time.Minute), "failed: nobody holds the lease"},
-		"a new leader looks around first":       {validated(restart).with(func(w *operationFixture) { w.s.Lease.Released, w.since = true, testNow.Add(55*time.Second) }).later(time.Minute), "wait: nobody holds the lease"},
+		"a new quorum looks around first":       {validated(restart).with(func(w *operationFixture) { w.s.Lease.Released, w.since = true, testNow.Add(55*time.Second) }).later(time.Minute), "wait: nobody holds the lease"},
 		"the lease has run out":                 {validated(restart).with(func(w *operationFixture) { w.s.Lease.Last = 101 }), "wait: the lease of a has run out"},
 		"the holder was restarted":              {validated(restart).with(func(w *operationFixture) { w.s.Lease.Incarnation = incB }), "wait: the holder a was restarted"},
 		"the holder is not fit":                 {validated(restart).sick("a"), "wait: the holder a is sick"},
@@ -339,15 +339,15 @@ func TestPlanRolling(t *testing.T) {
 		"one is down, the others start":   {validated(restart).outage().down("c").sick("a").sick("b"), "turn restart of c for 1m0s"},
 		"the holder's alone":              {validated(restart).outage().down("a", "b", "c").with(func(w *operationFixture) { w.op.Roll.Members = []string{"a"} }), "wait: the lease of a has run out"},
 		"only for a moment":               {validated(restart).with(func(w *operationFixture) { w.s.Lease.Last = 101 }).down("a", "b", "c"), "wait: the lease of a has run out"},
-		"a new leader has heard nobody":   {validated(restart).outage().down("a", "b", "c").with(func(w *operationFixture) { w.since = w.at }), "wait: a has not reported to the new leader yet"},
+		"a new quorum has heard nobody":   {validated(restart).outage().down("a", "b", "c").with(func(w *operationFixture) { w.since = w.at }), "wait: a has not reported since the cluster reached a majority"},
 		"nobody is heard":                 {validated(restart).outage().dead("a").dead("b").dead("c"), "wait: a is not alive"},
 		"an upgrade of all that are down": {staged().outage().down("a", "b", "c"), "turn switch of b for 1m0s"},
 
 		"not to one that has not been heard of since":       {handing(restart).with(func(w *operationFixture) { w.now().Since = w.at.UnixMilli() }), "wait: no standby can take over: none has reported yet"},
 		"nor since the try before":                          {handing(restart).tried(fsm.Failed, "c").report("b", func(p *health.Peer) { p.Seen = p.Seen.Add(-time.Second) }), "handoff to c"},
-		"nor by this leader":                                {handing(restart).with(newLeader("b")), "handoff to c"},
-		"a new leader has not heard of one that is through": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(newLeader("c")), "wait: c has not reported to the new leader yet"},
-		"nor of the holder":                                 {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(newLeader("a")), "wait: a has not reported to the new leader yet"},
+		"nor by this quorum":                                {handing(restart).with(newQuorum("b")), "handoff to c"},
+		"a new quorum has not heard of one that is through": {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(newQuorum("c")), "wait: c has not reported since the cluster reached a majority"},
+		"nor of the holder":                                 {rollingAt(restart, fsm.StepRestart, "c").ended("c", "").done("c").with(newQuorum("a")), "wait: a has not reported since the cluster reached a majority"},
 
 		// taking over
 		"who was last takes over":     {rollingAt(rollout, fsm.StepRestart, "a").holder("b").done("c", "b", "a").ended("a", "").with(withTakeOver), "turn take over for 5m0s"},
@@ -377,7 +377,7 @@ func TestPlanRolling(t *testing.T) {
 		"the stage takes too long": {rollingAt(upgrade, fsm.StepStage, everybody...).ended("a", "").
 			ended("b", "no asset").later(planTimeout), "failed: b: no asset; c did not install the new version within"},
 		"who stages is gone":           {rollingAt(upgrade, fsm.StepStage, everybody...).with(func(w *operationFixture) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = p.Seen.Add(-61 * time.Second) }), "give up b: it has not reported for 1m0s"},
-		"not by a new leader":          {rollingAt(upgrade, fsm.StepStage, everybody...).with(func(w *operationFixture) { w.op.Deadline += 3_600_000; w.since = testNow.Add(100 * time.Second) }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = time.Time{} }), "wait: stage: a, b (not alive), c"},
+		"not by a new quorum":          {rollingAt(upgrade, fsm.StepStage, everybody...).with(func(w *operationFixture) { w.op.Deadline += 3_600_000; w.since = testNow.Add(100 * time.Second) }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = time.Time{} }), "wait: stage: a, b (not alive), c"},
 		"ready":                        {staged(), "turn switch of c for 1m0s"},
 		"ready, but somebody is gone":  {staged().dead("b"), "wait: b is not alive"},
 		"another one goes first":       {staged().beside(restart, fsm.StepRestart), "wait: restart 40 must finish first"},
@@ -462,7 +462,7 @@ func TestPlanRolling(t *testing.T) {
 			ended("a", "").ended("b", "").gone("c", forkSilenceLimit), "wait: fork: c (not alive)"},
 		"another one is not": {forking(fsm.StepFork, everybody...).done("a").ended("a", "").
 			ended("c", "given up").gone("c", forkSilenceLimit+time.Second), "wait: fork: b"},
-		"a new leader hears them first": {forking(fsm.StepFork, everybody...).done("a", "b").
+		"a new quorum hears them first": {forking(fsm.StepFork, everybody...).done("a", "b").
 			ended("a", "").ended("b", "").gone("c", time.Hour).
 			with(func(w *operationFixture) { w.since = w.at.Add(-forkSilenceLimit) }),
 			"wait: fork: c (not alive)"},
@@ -483,8 +483,8 @@ func TestPlanRolling(t *testing.T) {
 	}
 }
 
-// newLeader makes the leader new and one member silent since then.
-func newLeader(silent string) func(*operationFixture) {
+// newQuorum makes the quorum new and one member silent since then.
+func newQuorum(silent string) func(*operationFixture) {
 	return func(w *operationFixture) {
 		w.since = w.at.Add(-100 * time.Millisecond)
 		w.report(silent, func(p *health.Peer) { p.Seen = p.Seen.Add(-500 * time.Millisecond) })

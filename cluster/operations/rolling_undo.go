@@ -55,9 +55,9 @@ func (p *rollPlan) undo(fault string) decision {
 	return p.advanceTo(fsm.StepUndo, p.limit(), fault, target)
 }
 
-// isGone reports whether a rollback goes on without a member. A new leader first waits for the members' reports.
+// isGone reports whether a rollback goes on without a member.
 func (p *rollPlan) isGone(id string) bool {
-	return !p.alive(id) && p.millis() > p.since.Add(newLeaderGrace).UnixMilli()
+	return !p.alive(id) && !p.quorumIsNew()
 }
 
 // alsoToUndo returns the members that have finished their step, if the operator asked to roll back all.

@@ -84,7 +84,7 @@ func (p *rollPlan) skipReason(id string) string {
 		}
 		return ""
 	}
-	waitedEnough := p.millis() > max(p.planDeadline(), p.since.Add(newLeaderGrace).UnixMilli())
+	waitedEnough := p.millis() > p.planDeadline() && !p.quorumIsNew()
 	if waitedEnough {
 		return p.absenceReason(id)
 	}

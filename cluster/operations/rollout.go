@@ -32,7 +32,8 @@ const (
 	rolloutCooldown   = 10 * time.Minute
 )
 
-// rolloutController rolls out new configurations automatically; it runs only while this member leads.
+// rolloutController rolls out new configurations automatically. It runs on every member, so that a new leader does
+// not begin rolloutDebounce again, but acts only while this member leads.
 type rolloutController struct {
 	*Coordinator
 	offers map[string]string
@@ -45,16 +46,19 @@ func (*rolloutController) Name() string { return "rollout" }
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now()
 	peers := c.cluster.Peers()
+	offers := withoutUnique(s, peers, planRollout(s, peers, now))
+	if !maps.Equal(offers, c.offers) {
+		c.offers = offers
+		c.since = now
+	}
+	if !c.leading.Load() {
+		return 0, nil
+	}
 	view := newPlanView(planInput{state: s, peers: peers, at: now})
 	for _, id := range s.MemberIDs() {
 		if command := view.trialUpdate(id); command != nil {
 			return planInterval, control.Propose(ctx, c.cluster, command, "")
 		}
-	}
-	offers := withoutUnique(s, peers, planRollout(s, peers, now))
-	if !maps.Equal(offers, c.offers) {
-		c.offers = offers
-		c.since = now
 	}
 	if len(offers) == 0 {
 		return 0, nil
@@ -248,12 +252,11 @@ func mustRevert(want fsm.Home, config string) bool {
 }
 
 // wrongVersionController restarts nodes that run the wrong version or configuration, one at a time and never the holder's.
-// It runs only while this member leads.
+// Like rolloutController, it runs on every member, but acts only while this member leads.
 type wrongVersionController struct {
 	*Coordinator
-	since map[string]time.Time // when each member was first seen running the wrong one
-	next  map[string]time.Time // earliest time of the next attempt
-	tries map[string]int
+	since   map[string]time.Time // when each member was first seen running the wrong one
+	refused time.Time            // when a restart was last refused
 }
 
 func (*wrongVersionController) Name() string { return "wrong version" }
@@ -262,8 +265,6 @@ func (*wrongVersionController) Name() string { return "wrong version" }
 func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	if c.since == nil {
 		c.since = map[string]time.Time{}
-		c.next = map[string]time.Time{}
-		c.tries = map[string]int{}
 	}
 	now := c.now()
 	peers := c.cluster.Peers()
@@ -271,10 +272,6 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
 		p := peers[id]
-		if !runsWrong(h, h.Reported) {
-			delete(c.tries, id)
-			delete(c.next, id)
-		}
 		present := p.Alive && p.Report.Incarnation == s.Members[id].Incarnation
 		isHolder := s.Lease.Open() && s.Lease.Holder == id
 		if busy || !runsWrong(h, h.Reported) || !present || isHolder {
@@ -288,19 +285,46 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 		if c.since[id].IsZero() {
 			c.since[id] = now
 		}
-		if now.Sub(c.since[id]) < wrongVersionDelay || now.Before(c.next[id]) {
+		if !c.leading.Load() || now.Sub(c.since[id]) < wrongVersionDelay {
+			continue
+		}
+		if now.Before(nextCorrection(s, id)) || now.Sub(c.refused) < wrongVersionRetryDelay {
 			continue
 		}
 		if reason := c.rollBlocker(s, []string{id}); reason != "" {
 			continue
 		}
-		c.next[id] = now.Add(backoff.Delay(wrongVersionRetryDelay, maxWrongVersionRetryDelay, c.tries[id]))
-		c.tries[id]++
 		c.log.Info("node runs the wrong version or configuration, restarting it", "of", id, "runs", h.Reported.Tag, "wanted", h.Tag)
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		_, err := c.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRestart, Roll: &fsm.Roll{Members: []string{id}, Limit: c.limit(0).Milliseconds()}}, RequestOptions{})
+		if control.OnlyRefusals(err) {
+			c.refused = now
+		}
 		return time.Second, err
 	}
 	return time.Second, nil
+}
+
+// nextCorrection returns the earliest time of a member's next automatic restart. The pause grows with each one since
+// the member's last upgrade or rollout. A restart that the list of operations has dropped no longer counts.
+func nextCorrection(s *fsm.State, member string) time.Time {
+	tries := 0
+	started := int64(0)
+	for _, o := range slices.Backward(s.Operations) {
+		if o.Roll == nil || !slices.Contains(o.Roll.Members, member) {
+			continue
+		}
+		if o.Kind != fsm.KindRestart {
+			break
+		}
+		if o.Actor == "" {
+			started = max(started, o.Started)
+			tries++
+		}
+	}
+	if tries == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(started).Add(backoff.Delay(wrongVersionRetryDelay, maxWrongVersionRetryDelay, tries-1))
 }

@@ -59,6 +59,7 @@ func TestAWrongVersionIsCorrectedOnlyAfterTheMaintenance(t *testing.T) {
 		peers["b"] = peer
 
 		m := newMachine(t, newGroup(s, peers), "a", incA)
+		m.leading.Store(true)
 		c := &wrongVersionController{Coordinator: m.Coordinator}
 		m.reconcile(t, c)
 		c.since["b"] = testNow.Add(-time.Minute)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -133,7 +132,7 @@ func TestAPlanIsAskedForDowntimeOnlyOnce(t *testing.T) {
 	if _, err := m.PutPlan(t.Context(), stored, ""); err != nil {
 		t.Errorf("got %v, want the stored plan to be saved again", err)
 	}
-	m.reconcile(t, &planLeader{Coordinator: m.Coordinator, since: testNow.Add(-time.Hour)})
+	m.reconcile(t, &planLeader{Coordinator: m.Coordinator})
 	if got := m.group.State.Plans[stored.ID].Count; got != 1 {
 		t.Errorf("got %d runs and the reason %q, want 1 run", got, m.PlanReason(stored.ID))
 	}

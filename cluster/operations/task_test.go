@@ -139,7 +139,7 @@ func TestPlanTask(t *testing.T) {
 		"at work, and away":                   {backup(data, fsm.StepPrepare, "c").dead("c"), "wait: prepare: c, which is not alive"},
 		"not heard of":                        {backup(data, fsm.StepPrepare, "c").with(longAgo).gone("c", 61*time.Second), "give up c: it has not reported for 1m0s"},
 		"not heard of, its node is stopped":   {backup(data, fsm.StepCopy, "c").with(longAgo).gone("c", 61*time.Second), "give up c: it has not reported for 1m0s"},
-		"not heard of, but the leader is new": {backup(data, fsm.StepPrepare, "c").with(longAgo).gone("c", 61*time.Second).with(newLeader("")), "wait: prepare: c, which is not alive"},
+		"not heard of, but the quorum is new": {backup(data, fsm.StepPrepare, "c").with(longAgo).gone("c", 61*time.Second).with(newQuorum("")), "wait: prepare: c, which is not alive"},
 		"its time is over":                    {backup(data, fsm.StepPrepare, "c").with(overdue), "failed: c did not upload its data in advance within 9s"},
 		"prepared":                            {backup(data, fsm.StepPrepare, "c").ended("c", ""), "turn copy of c for 2h0m0s"},
 		"a step may take a week":              {backup(data, fsm.StepValidate, "").with(withTask(func(task *fsm.Task) { task.Limit = fsm.MaxTask })), "turn prepare of c for 168h0m0s"},

@@ -14,7 +14,6 @@ import (
 // timeCorrector repairs the times that a wrong clock has stored; it runs only while this member leads.
 type timeCorrector struct {
 	*Coordinator
-	since   time.Time
 	checked time.Time
 }
 
@@ -30,7 +29,7 @@ func (c *timeCorrector) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 		return timeCheckInterval, nil
 	}
 	c.checked = now
-	clockIsTrusted := c.clockProblem() == "" && now.Sub(c.since) >= newLeaderGrace &&
+	clockIsTrusted := c.clockProblem() == "" && !c.currentInput(s, fsm.Operation{}).quorumIsNew() &&
 		control.ChainTimeIsNotBehind(s, c.cluster.Peers(), now)
 	if !clockIsTrusted {
 		return timeCheckInterval, nil

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -43,4 +44,24 @@ func TestAllNodesAreDown(t *testing.T) {
 		}
 		return w.settle()
 	})
+}
+
+func TestAnOutageIsRepairedBesideASickMember(t *testing.T) {
+	for _, fault := range []step{{Kind: "kill"}, {Kind: "disk-full"}, {Kind: "raft-port", Way: "in"}} {
+		t.Run(fault.Kind, func(t *testing.T) {
+			twoNodesAndAWitness(t, "m3", func(w *world) error {
+				fault.Who = "m2"
+				err := errors.Join(w.lasting(step{Kind: "kill-node", Who: "m2"}, 0), w.lasting(fault, 20*time.Second),
+					w.lasting(step{Kind: "kill-node", Who: "m1"}, 40*time.Second))
+				w.named("m1").homeNow.offer("corrected")
+				for range 120 {
+					err = errors.Join(err, w.pass(time.Second))
+					if w.holder() != nil {
+						return err
+					}
+				}
+				return fmt.Errorf("got no holder within 2 minutes; running: %+v", w.newest().RunningOperations())
+			})
+		})
+	}
 }

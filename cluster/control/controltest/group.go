@@ -46,7 +46,8 @@ type Group struct {
 	changed     chan struct{}
 	Reports     map[string]health.Peer
 	DiskStalled bool
-	Followers   []string // the members that have accepted an entry from the current leader
+	QuorumBegan time.Time // the result of QuorumSince
+	Followers   []string  // the members that have accepted an entry from the current leader
 	// Before is called before each proposal is applied. If it fails, the proposer gets the error and nothing is
 	// applied.
 	Before     func(fsm.Command) error
@@ -120,6 +121,9 @@ func (g *Group) AnsweredLease() (fsm.Lease, <-chan struct{}) {
 	s, changed := g.View()
 	return s.Lease, changed
 }
+
+// QuorumSince implements control.Cluster.
+func (g *Group) QuorumSince() time.Time { return g.QuorumBegan }
 
 // FollowedBy implements control.Cluster.
 func (g *Group) FollowedBy(member string) bool { return slices.Contains(g.Followers, member) }
