@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,24 +28,21 @@ const (
 	readTimeout   = 4 * time.Second  // a server answers a read from memory
 	changeTimeout = 15 * time.Second // a server allows 10 s for the commit
 
-	// If there is no response within this delay, the request is also sent to the next server.
+	// If there is no response within this delay, the request is also sent to the next server. A second request that
+	// stays unanswered makes the outcome of a refused change unknown. So every change gets longer than the 1.2 s for
+	// which a server may wait for new reports before it refuses.
 	readHedgeDelay   = 300 * time.Millisecond
-	changeHedgeDelay = 500 * time.Millisecond
-	startHedgeDelay  = 2 * time.Second  // the server waits for new reports before it refuses an operation
+	changeHedgeDelay = 2 * time.Second
 	yieldHedgeDelay  = 10 * time.Second // the server waits for the end of the production window
 
 	yieldPath   = "/cluster/yield"
 	handoffPath = "/cluster/handoff"
 
 	unavailableGrace = 500 * time.Millisecond // how long to wait for a better response after a 503
-	refusalGrace     = startHedgeDelay        // how long the other servers may take to refuse a change too
+	refusalGrace     = changeHedgeDelay       // how long the other servers may take to refuse a change too
 	maxRateLimitWait = time.Minute            // total per call
 	maxResponse      = 16 << 20               // bytes
 )
-
-// startPath matches the routes that start an operation, except a handoff, which may be urgent.
-var startPath = regexp.MustCompile(
-	`^/cluster/(restart|upgrade|rollout|backup|backups/.+|members/.+/restore|plans/.+/run)$`)
 
 // Option adjusts one call.
 type Option func(*request)
@@ -106,9 +102,6 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		if r.key == "" && !c.cfg.Direct {
 			r.key = rand.Text()
 		}
-	}
-	if method == http.MethodPost && startPath.MatchString(u.Path) {
-		r.hedge = startHedgeDelay
 	}
 	if u.Path == yieldPath {
 		r.hedge = yieldHedgeDelay

@@ -47,6 +47,7 @@ func classify(err error) string {
 
 func TestChange(t *testing.T) {
 	const ms, ok = time.Millisecond, "<nil>"
+	const hedge = 2 * time.Second
 	accept, noLeader := reply(202, `{"operation":"7"}`), reject(503, "no_leader")
 	limited, hedged := reject(429, "rate_limited"), "no answer from https://a yet, trying https://b ..."
 	for name, tc := range map[string]struct {
@@ -65,26 +66,26 @@ func TestChange(t *testing.T) {
 		"no leader anywhere":   {servers: []handler{noLeader, noLeader}, want: "503no_leader", attempts: 2},
 		"removed member":       {servers: []handler{reject(503, "removed")}, want: "503removed", attempts: 1},
 		"frozen server is hedged": {
-			servers: []handler{frozen, accept}, want: ok, took: 500 * ms, attempts: 2, notices: []string{hedged},
+			servers: []handler{frozen, accept}, want: ok, took: hedge, attempts: 2, notices: []string{hedged},
 		},
 		"no leader beside a frozen server": {
-			servers: []handler{frozen, noLeader}, want: "503no_leader", unknown: true, took: time.Second, attempts: 2,
+			servers: []handler{frozen, noLeader}, want: "503no_leader", unknown: true, took: 2 * hedge, attempts: 2,
 			notices: []string{hedged, "no answer from https://a: it may still apply the change"},
 		},
 		"a slow rejection is definite once the hedged request is rejected too": {
-			servers: []handler{delayed(1200*ms, reject(409, "unfit")), delayed(1200*ms, reject(409, "unfit"))},
-			want:    "409unfit", took: 1700 * ms, attempts: 2, notices: []string{hedged},
+			servers: []handler{delayed(hedge+700*ms, reject(409, "unfit")), delayed(1200*ms, reject(409, "unfit"))},
+			want:    "409unfit", took: hedge + 1200*ms, attempts: 2, notices: []string{hedged},
 		},
 		"no server is asked after a rejection": {
-			servers: []handler{delayed(700*ms, reject(409, "unfit")), delayed(time.Second, reject(409, "unfit")), accept},
-			want:    "409unfit", took: 1500 * ms, attempts: 2, notices: []string{hedged},
+			servers: []handler{delayed(hedge+200*ms, reject(409, "unfit")), delayed(time.Second, reject(409, "unfit")), accept},
+			want:    "409unfit", took: hedge + time.Second, attempts: 2, notices: []string{hedged},
 		},
 		"an acceptance follows a rejection": {
-			servers: []handler{delayed(time.Second, accept), reject(409, "busy")}, want: ok, took: time.Second, attempts: 2,
-			notices: []string{hedged},
+			servers: []handler{delayed(hedge+500*ms, accept), reject(409, "busy")}, want: ok, took: hedge + 500*ms,
+			attempts: 2, notices: []string{hedged},
 		},
 		"rejection beside a frozen server": {
-			servers: []handler{frozen, reject(409, "busy")}, want: "409busy", unknown: true, took: 500*ms + refusalGrace,
+			servers: []handler{frozen, reject(409, "busy")}, want: "409busy", unknown: true, took: hedge + refusalGrace,
 			attempts: 2, notices: []string{hedged},
 		},
 		"rejection after a lost response": {
@@ -202,15 +203,17 @@ func TestSlowRoutesAreNotHedgedEarly(t *testing.T) {
 	})
 }
 
-// A server takes over a second to refuse an operation. An attempt begun meanwhile would leave the outcome unknown.
-func TestRefusedOperationHasAKnownOutcome(t *testing.T) {
+// A server may take over a second to refuse a change, often because another member is unreachable. An attempt begun
+// there meanwhile would leave the outcome unknown.
+func TestRefusedChangeHasAKnownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refuse := delayed(1300*time.Millisecond, reject(409, "refused"))
 		for _, route := range []string{
 			"/cluster/restart", "/cluster/upgrade", "/cluster/rollout", "/cluster/backup", "/cluster/backups/scan",
 			"/cluster/plans/p/run", "/cluster/members/m1/restore", "/v1/snapshot", "/v1/reload", "/v1/nodeos/backup",
+			handoffPath, "/cluster/route-of-a-newer-server",
 		} {
-			c, n := connect(t, Config{}, refuse, refuse)
+			c, n := connect(t, Config{}, refuse, frozen, refuse)
 			resp, err := c.Do(t.Context(), "POST", route, nil)
 			if err != nil {
 				t.Fatal(err)
