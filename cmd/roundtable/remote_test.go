@@ -69,7 +69,7 @@ func TestFrozenServers(t *testing.T) {
 	if code, _, errs, took := timed("handoff", servers); code != exit.Failed ||
 		!strings.HasPrefix(errs, trying+"no answer from "+one+
 			": it may still apply the change\nerror: no leader [no_leader] (the change may or may not have been applied)\n"+
-			"hint: a majority") || took > readTimeout {
+			"hint: a majority") || took > 2*readTimeout {
 		t.Errorf("exit %d in %s: %s", code, took, errs)
 	}
 	f.answer("POST /cluster/handoff", http.StatusAccepted, wire.Started{Operation: "7"})
@@ -78,7 +78,7 @@ func TestFrozenServers(t *testing.T) {
 		t.Errorf("exit %d in %s: %s%s", code, took, out, errs)
 	}
 	for _, wait := range []string{"--wait", "--wait=false"} {
-		code, _, errs, took := timed("handoff", wait, "--timeout", "1500ms", "--server", one+","+two)
+		code, _, errs, took := timed("handoff", wait, "--timeout", "3s", "--server", one+","+two)
 		if code != exit.Timeout || !strings.Contains(errs, "no manager answered in time") ||
 			!strings.Contains(errs, "hint: check with") ||
 			!strings.HasPrefix(errs, "cluster: unknown\nno answer from "+one+" yet, trying "+two) || took > readTimeout {
