@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"log/slog"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -10,6 +11,8 @@ import (
 	"roundtable/internal/clock"
 	"roundtable/internal/logkey"
 	"roundtable/internal/notify"
+	"roundtable/internal/stuck"
+	"roundtable/node"
 	"roundtable/node/nodeapi"
 )
 
@@ -17,11 +20,29 @@ import (
 // block log, so after a power loss no node might have it. The manager therefore syncs the log whenever a block of ours
 // has become final, and the controllers record only what has been synced. Signing never waits for this.
 
-// blockSync is the state of followFinalBlocks.
+// blockSync syncs the block log, and remembers how far.
 type blockSync struct {
+	name    string // of the sync, in the alert about work that hangs
+	log     *slog.Logger
+	look    func() (run int, view *node.View)
+	syncLog func(synced uint32) (last uint32, err error) // see node.Layout.SyncBlocks
+
 	wake       chan struct{}
 	newestOurs atomic.Uint32 // our newest applied block
 	done       notify.Value[syncedBlocks]
+	failing    bool // the last sync has failed; used only by followFinalBlocks
+}
+
+func (n *Node) newBlockSync() blockSync {
+	return blockSync{
+		name: "the sync of the block log of " + n.cfg.Node.DataDir, log: n.log, wake: make(chan struct{}, 1),
+		look: func() (int, *node.View) {
+			run := n.Supervisor.Status().Starts
+			view, _ := n.Monitor.View()
+			return run, view
+		},
+		syncLog: func(synced uint32) (uint32, error) { return n.Supervisor.Layout().SyncBlocks(synced) },
+	}
 }
 
 // syncedBlocks says how far the block log is on the disk. It holds for one run, since a restore may replace the log.
@@ -49,42 +70,60 @@ func (n *Node) noteApplied(b nodeapi.BlockInfo) {
 	}
 }
 
-// appendDelay is how long nodeos may take to append a block that it has announced as final.
-const appendDelay = 50 * time.Millisecond
+const (
+	// appendDelay is how long nodeos may take to append a block that it has announced as final.
+	appendDelay = 50 * time.Millisecond
+	// syncLimit is how long a sync may take before it counts as failed.
+	syncLimit = 5 * time.Second
+	// syncGrace is how long a sync is still awaited after that, or after the manager has begun to stop.
+	syncGrace = 100 * time.Millisecond
+)
 
 // followFinalBlocks syncs the block log until ctx ends.
-func (n *Node) followFinalBlocks(ctx context.Context) {
-	failing := false
+func (s *blockSync) followFinalBlocks(ctx context.Context) {
 	for {
 		select {
-		case <-n.blockSync.wake:
+		case <-s.wake:
 		case <-ctx.Done():
 			return
 		}
-		complete, err := n.syncFinalBlocks()
+		complete := s.syncFinalBlocks(ctx)
 		if !complete && clock.Sleep(ctx, appendDelay) == nil {
-			_, err = n.syncFinalBlocks()
+			s.syncFinalBlocks(ctx)
 		}
-		if err != nil && !failing {
-			n.log.Warn("cannot sync the block log: a power loss may take final blocks", logkey.Err, err)
-		}
-		failing = err != nil
 	}
 }
 
-// syncFinalBlocks syncs the block log if that may secure a block of ours. complete is false if the log still lacks a
-// final block.
-func (n *Node) syncFinalBlocks() (complete bool, err error) {
-	run := n.Supervisor.Status().Starts
-	view, _ := n.Monitor.View()
-	synced := n.blockSync.lastSynced(run)
-	if !view.Running || synced >= min(view.LIB, n.blockSync.newestOurs.Load()) {
-		return true, nil
+// syncFinalBlocks syncs the block log if that may secure a block of ours. complete is false if a final block is left to
+// sync.
+func (s *blockSync) syncFinalBlocks(ctx context.Context) (complete bool) {
+	run, view := s.look()
+	synced := s.lastSynced(run)
+	if !view.Running || synced >= min(view.LIB, s.newestOurs.Load()) {
+		return true
 	}
-	last, err := n.Supervisor.Layout().SyncBlocks(synced)
+	last, err := s.syncInTime(ctx, synced)
+	if ctx.Err() != nil { // the sync was cut short, which says nothing about the disk
+		return false
+	}
+	if err != nil && !s.failing {
+		s.log.Warn("cannot sync the block log: a power loss may take final blocks", logkey.Err, err)
+	}
+	s.failing = err != nil
 	if err != nil { // record the blocks anyway: waiting for an operator after a power loss is safer than a split chain
 		last = math.MaxUint32
 	}
-	n.blockSync.done.Store(syncedBlocks{run: run, last: max(synced, min(last, view.LIB))})
-	return last >= view.LIB, err
+	s.done.Store(syncedBlocks{run: run, last: max(synced, min(last, view.LIB))})
+	return last >= view.LIB
+}
+
+// syncInTime is syncLog with a time limit. Nothing interrupts a sync on a disk that hangs, so a late one is abandoned,
+// and the following ones fail at once while package stuck holds them back.
+func (s *blockSync) syncInTime(ctx context.Context, synced uint32) (last uint32, err error) {
+	if stuck.Blocked(s.name) {
+		return 0, stuck.ErrNoAnswer
+	}
+	ctx, cancel := context.WithTimeout(ctx, syncLimit)
+	defer cancel()
+	return stuck.Call(ctx, s.name, syncGrace, func() (uint32, error) { return s.syncLog(synced) })
 }

@@ -103,7 +103,7 @@ func Open(
 	ctx context.Context, c *config.Config, sandboxClock *clock.Clock, now func() time.Time, log *slog.Logger,
 ) (n *Node, err error) {
 	n = &Node{cfg: c, now: now, log: log, unapplied: make(chan nodelog.Event, 1), halt: halt{wake: make(chan struct{}, 1)}}
-	n.blockSync.wake = make(chan struct{}, 1)
+	n.blockSync = n.newBlockSync()
 	defer func() {
 		if err != nil {
 			n.Close()
@@ -336,7 +336,7 @@ func (n *Node) Run(ctx context.Context, extraLoops ...func(context.Context)) err
 		serving <- nil
 	} else {
 		go func() { serving <- n.Gate.Serve(serve) }()
-		loops = append(loops, n.followSigner, n.followAdmission, n.followFinalBlocks)
+		loops = append(loops, n.followSigner, n.followAdmission, n.blockSync.followFinalBlocks)
 	}
 	var following sync.WaitGroup
 	for _, f := range loops {
