@@ -170,6 +170,9 @@ func TestASnapshotOfAnotherChainIsSkipped(t *testing.T) {
 		if got := r.runner.Restorable(); got != want {
 			t.Errorf("in a cluster of chain %s: got restorable %t, want %t", chain, got, want)
 		}
+		if got := r.runner.HasSnapshot(); got != want {
+			t.Errorf("in a cluster of chain %s: got a snapshot: %t, want %t", chain, got, want)
+		}
 	}
 }
 

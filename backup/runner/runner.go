@@ -260,6 +260,13 @@ func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) { return r.sta
 // Restorable reports whether the node can start from a local chain snapshot.
 func (r *Runner) Restorable() bool { return r.starter.restorable() }
 
+// HasSnapshot reports whether the host has a chain snapshot to start from, even one that a pruned block log no longer
+// reaches. On error it returns false.
+func (r *Runner) HasSnapshot() bool {
+	v, err := r.starter.survey()
+	return err == nil && len(v.snapshots()) > 0
+}
+
 // Rewind restarts the node to replay at most limit blocks, including the block numbered first. Once the restart is
 // requested, it returns the replay's first block. On error the node keeps its previous state.
 func (r *Runner) Rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {

@@ -64,7 +64,7 @@ func (c *rollingMember) restage(ctx context.Context, j *stepRun) error {
 type lateStaging struct {
 	delays backoff.Backoff
 	next   time.Time
-	fault  string // why the last attempt failed; "" once the version is installed
+	fault  string // why the last attempt failed; "" if it did not
 	done   bool
 }
 
@@ -76,22 +76,46 @@ func (l *lateStaging) try(ctx context.Context, c *rollingMember, j *stepRun) {
 	if l.done || c.now().Before(l.next) {
 		return
 	}
-	if err := c.restage(ctx, j); err != nil {
+	err := c.restage(ctx, j)
+	needsNode := err == nil && j.roll.Upgrade.HardFork
+	if needsNode && !c.node.View().Healthy { // no attempt, so the pauses do not grow while the node is down
+		l.fault = ""
+		return
+	}
+	if needsNode {
+		err = c.makeUpSnapshot(ctx, j)
+	}
+	if err != nil {
 		l.fault = err.Error()
 		l.next = c.now().Add(l.delays.Next())
 		return
 	}
 	l.fault = ""
+	l.done = true
+}
+
+// errNoForkSnapshot is why a member is not ready for a hard fork, and at the block why its node is not switched.
+var errNoForkSnapshot = errors.New("it has no chain snapshot for the hard fork")
+
+// makeUpSnapshot takes the snapshot of a hard fork if the member has missed it in the staging, or has lost it since.
+func (c *rollingMember) makeUpSnapshot(ctx context.Context, j *stepRun) error {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
-	if wasExcused(o, fsm.StepStage, c.id) && c.snapshotBy != j.op {
-		if !c.node.View().Healthy || !c.refreshSnapshot(ctx, j) {
-			l.next = c.now().Add(l.delays.Next())
-			return
-		}
-		c.snapshotBy = j.op
+	missed := wasExcused(o, fsm.StepStage, c.id) && c.snapshotBy != j.op
+	if (!missed && c.updater.HasSnapshot()) || c.snapshotReason(ctx, j, j.roll.Upgrade.Tag) == "" {
+		return nil
 	}
-	l.done = true
+	if err := c.snapshotInWait(ctx, j); err != nil {
+		if ctx.Err() == nil {
+			c.log.Warn("this member is not ready for the hard fork, and will try again", "step", j.step, logkey.Err, err)
+		}
+		return fmt.Errorf("%w: %w", errNoForkSnapshot, err)
+	}
+	if !c.updater.HasSnapshot() { // a node that has gone down meanwhile takes none, which is no error
+		return errNoForkSnapshot
+	}
+	c.snapshotBy = j.op
+	return nil
 }
 
 // arm tells the node to pause at the hard fork, and runs the hook. That is done now, because at the block the hook's

@@ -75,6 +75,56 @@ func TestAMemberThatReturnsInTheWaitInstallsTheVersion(t *testing.T) {
 	})
 }
 
+// groupOfB names b as the proposer of the snapshot lock, which belongs to whoever proposes it.
+type groupOfB struct{ *group }
+
+func (g groupOfB) Propose(ctx context.Context, c fsm.Command, key string) (uint64, error) {
+	if _, isLock := c.(fsm.SetSnapshotPause); isLock {
+		return g.Apply(fsm.Entry{At: testNow.UnixMilli(), By: "b", Command: c})
+	}
+	return g.group.Propose(ctx, c, key)
+}
+
+func needingASnapshot(a *memberFixture) {
+	a.updater = snapshotHome{a.home}
+	a.cluster = groupOfB{a.group}
+}
+
+func TestAHardForkStopsNoNodeThatLacksItsSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := runMember(t, forkAt(fsm.StepFork, 0, "a", "b", "c"), needingASnapshot, func(a *memberFixture) { a.at(forkBlock) })
+		wantCalls(t, a)
+		if got := a.last(); !strings.Contains(got.Fault, errNoForkSnapshot.Error()) {
+			t.Errorf("got %+v, want the fault %q", got, errNoForkSnapshot)
+		}
+	})
+}
+
+// The staging of a node that is down can succeed without a snapshot, and a host may be replaced afterwards.
+func TestAMemberWithoutASnapshotTakesOneAsSoonAsItsNodeIsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepTrigger, 9000, "a", "b", "c")
+		a := runMember(t, w, needingASnapshot, func(a *memberFixture) { a.node.Info.Healthy = false })
+		time.Sleep(20 * time.Minute)
+		wantCalls(t, a)
+		a.nodeChanges(func(v *control.NodeView) { v.Healthy = true })
+		time.Sleep(triggerPollInterval)
+		wantCalls(t, a, "snapshot")
+	})
+}
+
+func TestAHolderWithoutAStandbySaysThatItLacksItsSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := forkAt(fsm.StepTrigger, 9000, "a", "b", "c").holder("b").sick("a").sick("c")
+		a := runMember(t, w, needingASnapshot)
+		time.Sleep(reportInterval)
+		wantCalls(t, a)
+		if got, want := a.last(), errNoForkSnapshot.Error()+": no standby can take over"; got.Ended || got.Text != want {
+			t.Errorf("got %+v, want it to wait with %q", got, want)
+		}
+	})
+}
+
 func TestTheWaitForABlockOutlastsItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := runMember(t, forkAt(fsm.StepTrigger, 9000, "a", "b", "c"))

@@ -343,6 +343,10 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 			return "", err
 		}
 	}
+	// It is too late to take a snapshot, since no block becomes irreversible while the chain stands still.
+	if !c.updater.HasSnapshot() && c.snapshotReason(ctx, j, u.Tag) != "" {
+		return "", fmt.Errorf("the node was not stopped, because %w", errNoForkSnapshot)
+	}
 	c.pauseAt(ctx, "stop "+j.step)
 	if err := c.restartWhenAllowed(ctx, j, u.Tag, ""); err != nil {
 		return "", err

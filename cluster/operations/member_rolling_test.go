@@ -87,6 +87,9 @@ func (*fakeHome) NewProgramAt() time.Time { return time.Time{} }
 // SnapshotReason finds none: all versions have one format.
 func (*fakeHome) SnapshotReason(context.Context, string) string { return "" }
 
+// HasSnapshot is true once a snapshot has been asked for.
+func (h *fakeHome) HasSnapshot() bool { return slices.Contains(h.said(), "snapshot") }
+
 func (h *fakeHome) SnapshotBefore(ctx context.Context, _ string) (string, error) {
 	return "", h.do(ctx, "snapshot", nil)
 }

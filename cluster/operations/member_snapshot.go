@@ -179,25 +179,48 @@ func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	return r.Upgrade.AtBlock - ahead
 }
 
-// refreshSnapshot renews a standby's snapshot for a hard fork, and reports whether none is due any more. On failure,
-// the snapshot from staging remains. On error one stays due.
-func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) bool {
-	tag := j.roll.Upgrade.Tag
-	if c.snapshotReason(ctx, j, tag) == "" {
-		return true
+// refreshSnapshot renews a standby's snapshot for a hard fork. On failure, the snapshot from staging remains.
+func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
+	if c.snapshotReason(ctx, j, j.roll.Upgrade.Tag) == "" {
+		return
 	}
 	s, _ := c.cluster.View()
 	_, moving := s.HandoffOf(c.id)
 	if moving || (s.Lease.Open() && s.Lease.Holder == c.id) {
-		return false
+		return
 	}
-	err := c.withSnapshotLock(ctx, true, func(*snapshotLock) error {
-		_, err := c.snapshot(ctx, j, tag)
+	if err := c.snapshotInWait(ctx, j); err != nil && ctx.Err() == nil {
+		c.log.Warn("the chain snapshot for the hard fork was not renewed", logkey.Err, err)
+	}
+}
+
+// snapshotInWait takes a snapshot while the member waits for a hard fork.
+func (c *rollingMember) snapshotInWait(ctx context.Context, j *stepRun) error {
+	return c.withSnapshotLock(ctx, false, func(lock *snapshotLock) error {
+		if err := lock.leaveProduction(ctx); err != nil {
+			return err
+		}
+		_, err := c.snapshot(ctx, j, j.roll.Upgrade.Tag)
 		c.awaitCaughtUp(ctx, 0)
 		return err
 	})
-	if err != nil && ctx.Err() == nil {
-		c.log.Warn("the chain snapshot for the hard fork was not renewed", logkey.Err, err)
+}
+
+// leaveProduction hands production over if this member has it, and keeps it away until the turn ends. The only node
+// keeps its lease, or the snapshot's block might never become irreversible.
+func (t *snapshotLock) leaveProduction(ctx context.Context) error {
+	s, _ := t.cluster.View()
+	if s.OnlyNode() == t.id {
+		return nil
 	}
-	return err == nil
+	if p := t.planView(s, fsm.Operation{}); p.holder == t.id {
+		standbys := p.standbys(t.id)
+		if len(standbys) == 0 {
+			return errors.New("no standby can take over")
+		}
+		if err := t.handOver(ctx, standbys[0]); err != nil {
+			return err
+		}
+	}
+	return t.setHalted(ctx, true)
 }

@@ -36,6 +36,8 @@ type NodeUpdater interface {
 	SnapshotReason(ctx context.Context, tag string) string
 	// SnapshotBefore makes that snapshot and keeps it for a rollback. It returns a description for the operator.
 	SnapshotBefore(ctx context.Context, tag string) (summary string, err error)
+	// HasSnapshot reports whether the host is known to have any chain snapshot from which the node could start.
+	HasSnapshot() bool
 	// Become stops the node, switches to a version (tag) and configuration (hash), and starts the node; "" keeps the
 	// current one. It returns once nodeos' HTTP API responds, and fails if it never does. The node is restarted even if
 	// nothing changes. An unknown version or configuration is rejected before the node is stopped.

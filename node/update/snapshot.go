@@ -27,6 +27,9 @@ func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
 	return string(u.compatibilityOf(ctx, tag))
 }
 
+// HasSnapshot reports whether the host is known to have any chain snapshot from which the node could start.
+func (u *Updater) HasSnapshot() bool { return u.FindSnapshot() }
+
 // SnapshotBefore makes a chain snapshot from which the new version can start, and keeps it for a rollback. If nodeos
 // cannot make one, an earlier snapshot is used. Only a node that is down may proceed without a snapshot, since the new
 // version may fix it.

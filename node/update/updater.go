@@ -119,6 +119,8 @@ type Options struct {
 
 	// KeepSnapshot makes the chain snapshot before a version change. If nil, the snapshot stays in nodeos' own folder.
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
+	// FindSnapshot is like Restorable, but also accepts a snapshot after which the node needs blocks from its peers.
+	FindSnapshot func() bool
 }
 
 // Open creates an Updater and adopts the configuration on disk, that is, selects it for the node's next start. It omits

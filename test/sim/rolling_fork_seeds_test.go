@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,22 +74,33 @@ func TestHardForkSeeds(t *testing.T) {
 	}
 	first, last := seedRange(t, count)
 	for seed := first; seed <= last; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			defer deterministic(seed)()
-			s := drawForkSchedule(dice{rand.New(rand.NewPCG(seed, 17))})
-			var w *world
-			var err error
-			bubble(t, func() {
-				w = makeWorld(schedule{Seed: seed, Members: 4, P2P: span(5 * time.Millisecond), Wire: span(time.Millisecond)})
-				run := &forkRun{world: w, plan: s, spare: w.members[3]}
-				w.members = w.members[:3]
-				err = errors.Join(run.live(), w.safe())
-				err = errors.Join(err, w.close())
-			})
-			if err != nil {
-				t.Errorf("%+v\n%v\nlog of the members:\n%s", s, err, w.log.buf.String())
-			}
-		})
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { playForkSeed(t, seed) })
+	}
+	if testing.Short() || os.Getenv("ROUNDTABLE_SEED") != "" {
+		return
+	}
+	for name, seed := range namedForkSeeds {
+		t.Run(name, func(t *testing.T) { playForkSeed(t, seed) })
+	}
+}
+
+// namedForkSeeds draw schedules that are too rare for the first seeds to include.
+var namedForkSeeds = map[string]uint64{"the holder has missed its snapshot": 910056}
+
+func playForkSeed(t *testing.T, seed uint64) {
+	defer deterministic(seed)()
+	s := drawForkSchedule(dice{rand.New(rand.NewPCG(seed, 17))})
+	var w *world
+	var err error
+	bubble(t, func() {
+		w = makeWorld(schedule{Seed: seed, Members: 4, P2P: span(5 * time.Millisecond), Wire: span(time.Millisecond)})
+		run := &forkRun{world: w, plan: s, spare: w.members[3]}
+		w.members = w.members[:3]
+		err = errors.Join(run.live(), w.safe())
+		err = errors.Join(err, w.close())
+	})
+	if err != nil {
+		t.Errorf("seed %d: %+v\n%v\nlog of the members:\n%s", seed, s, err, w.log.buf.String())
 	}
 }
 

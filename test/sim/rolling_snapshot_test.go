@@ -34,6 +34,12 @@ func (h *home) SnapshotReason(_ context.Context, tag string) string {
 	return ""
 }
 
+func (h *home) HasSnapshot() bool {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
+	return len(h.disk.snapshots) > 0
+}
+
 // SnapshotBefore freezes the node for a moment, and ends only if the chain goes on, like nodeos.
 func (h *home) SnapshotBefore(ctx context.Context, _ string) (string, error) {
 	defer h.alone()()
@@ -205,6 +211,38 @@ func TestHardForkTakesSnapshots(t *testing.T) {
 				}
 				err = errors.Join(err, w.gapless(from), w.tookSnapshots(first, 1, 1))
 				return errors.Join(err, w.ends(id, fsm.Done, "has passed the hard fork and is at block"), w.runAll(otherFormat))
+			})
+		})
+	}
+}
+
+// TestAMemberMakesUpForItsHardForkSnapshot: m1's node is down during the staging. It takes its snapshot later, even if
+// it has got the lease by then, and that costs no slot. If it returns too late, it is not switched at the block, and
+// follows afterwards.
+func TestAMemberMakesUpForItsHardForkSnapshot(t *testing.T) {
+	for name, c := range map[string]struct {
+		down    time.Duration
+		outcome fsm.Outcome
+		reason  string
+	}{
+		"it returns and gets the lease": {84 * time.Second, fsm.Done, "has passed the hard fork"},
+		"it returns after the staging":  {150 * time.Second, fsm.Done, "has passed the hard fork"},
+		"it returns too late":           {8 * time.Minute, fsm.Failed, "m1: the node was not stopped, because it has no chain snapshot"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, 21, func(w *world) error {
+				w.peers.fork = true
+				at := w.members[0].node.top().Num + 1400
+				id, err := w.upgrade(fsm.Upgrade{Tag: otherFormat, AtBlock: at, HardFork: true})
+				err = errors.Join(err, w.pass(750*time.Millisecond), w.begin(step{Kind: "kill-node", Who: "m1", For: span(c.down)}))
+				err = errors.Join(err, w.pass(time.Minute))
+				from := uint64(w.peers.next())
+				_, late := w.await(id, 20*time.Minute, func(o fsm.Operation) bool { return o.Current().Name == fsm.StepFork })
+				err = errors.Join(err, late, w.gapless(from), w.ends(id, c.outcome, c.reason))
+				for until := time.Now().Add(10 * time.Minute); err == nil && w.runAll(otherFormat) != nil && time.Now().Before(until); {
+					err = w.pass(time.Second)
+				}
+				return errors.Join(err, w.runAll(otherFormat), w.tookSnapshots(1, 1, 1))
 			})
 		})
 	}
