@@ -83,9 +83,13 @@ func (c *Cluster) Raft() RaftStatus {
 			peer.Alive = true
 			peer.AppliedIndex = s.AppliedIndex
 		}
-		if id != c.cfg.ID && (!alive || !n.listed) {
+		lacksUDP := alive && now.Sub(n.packetAt) >= maxReportAge
+		if !peer.Alive || lacksUDP {
 			peer.Trouble = c.gossip.joinError(id)
 			peer.RejectsGossip = c.gossip.isRejectedBy(id)
+		}
+		if lacksUDP && peer.Trouble == "" {
+			peer.Trouble = "its heartbeats do not arrive by UDP"
 		}
 		s.Peers = append(s.Peers, peer)
 	}

@@ -46,7 +46,7 @@ func TestVirtualLongExplanationsArriveWholeAndNeverDelayLiveness(t *testing.T) {
 	limit.Store(1280 - 48)
 	prepare := func(w *world) {
 		w.prepare = func(c *cluster.Config) {
-			c.Network = filteredNetwork{c.Network, &limit}
+			c.Network = filteredNetwork{withoutReportStreams{c.Network, new(atomic.Int64)}, &limit}
 			c.Alerts = func() []health.Alert { return []health.Alert{{Code: "long", Detail: long}} }
 		}
 	}
@@ -127,6 +127,7 @@ func TestVirtualADeafMembersAlertEndsOnTheOthers(t *testing.T) {
 	var raised atomic.Bool
 	prepare := func(w *world) {
 		w.prepare = func(c *cluster.Config) {
+			c.Network = withoutReportStreams{c.Network, new(atomic.Int64)}
 			c.Alerts = func() []health.Alert {
 				if raised.Load() {
 					return []health.Alert{{Code: "passing"}}

@@ -27,8 +27,8 @@ func TestGossipKeyRotation(t *testing.T) {
 			m1 := g.start(done)
 			not.Join = []string{m1.GossipAddress()}
 			m2 := g.start(not)
-			eventually(t, "both hear each other's reports", func() bool {
-				return !m1.Nodes()["m2"].Seen.IsZero() && !m2.Nodes()["m1"].Seen.IsZero()
+			eventually(t, "both hear each other by UDP", func() bool {
+				return !m1.Nodes()["m2"].packetAt.IsZero() && !m2.Nodes()["m1"].packetAt.IsZero()
 			})
 		})
 	}

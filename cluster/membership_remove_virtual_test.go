@@ -4,15 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
-	"roundtable/cluster"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -113,46 +108,21 @@ func TestVirtualReplacedLeader(t *testing.T) {
 	})
 }
 
-// TestVirtualRemoveBesideADeafVoter: a voter that receives no gossip cannot lead, but it counts for the quorum.
+// TestVirtualRemoveBesideADeafVoter: a voter that receives no gossip counts for the quorum.
 func TestVirtualRemoveBesideADeafVoter(t *testing.T) {
-	var deaf atomic.Pointer[string]
-	prepare := func(w *world) {
-		w.prepare = func(c *cluster.Config) { c.Network = deafening{c.Network, &deaf} }
-	}
-	virtualOf(t, 1, prepare, func(w *world) error {
+	var f wall
+	virtualOf(t, 1, f.prepare, func(w *world) error {
 		if err := errors.Join(w.makeLeader("m1"), w.crash("m3")); err != nil {
 			return err
 		}
-		deaf.Store(new(w.hub.GossipAddr("m2")))
+		m2 := w.hub.GossipAddr("m2")
+		f.Store(&block{udp: func(_, to string) bool { return to == m2 }})
 		err := w.until("m2 reports that it is deaf", func() bool {
 			w.members["m2"].Publish(health.Report{})
 			return w.members["m1"].Peers()["m2"].Report.DeafAt != ""
 		})
 		return errors.Join(err, w.remove("m1", "m3"))
 	})
-}
-
-// deafening is a network that drops the gossip packets to an address, once that is set.
-type deafening struct {
-	cluster.Network
-	address *atomic.Pointer[string]
-}
-
-func (n deafening) Gossip(bind string, l *log.Logger) (memberlist.Transport, error) {
-	t, err := n.Network.Gossip(bind, l)
-	return deafeningTransport{t, n.address}, err
-}
-
-type deafeningTransport struct {
-	memberlist.Transport
-	address *atomic.Pointer[string]
-}
-
-func (t deafeningTransport) WriteTo(packet []byte, to string) (time.Time, error) {
-	if address := t.address.Load(); address != nil && *address == to {
-		return time.Now(), nil
-	}
-	return t.Transport.WriteTo(packet, to)
 }
 
 func TestVirtualARepeatedRemovalRevokesNoNewInvite(t *testing.T) {

@@ -24,7 +24,7 @@ type RaftPeer struct {
 	ID           string `json:"id"`
 	Address      string `json:"address"`
 	Suffrage     string `json:"suffrage"`          // "voter", "nonvoter"
-	Trouble      string `json:"trouble,omitempty"` // error of the last attempt to reach it
+	Trouble      string `json:"trouble,omitempty"` // why gossip does not reach it, even if it is alive
 	Alive        bool   `json:"alive"`             // recently seen in gossip; always true for this member
 	AppliedIndex uint64 `json:"applied_index"`
 	// RejectsGossip means that its gossip port is reachable, but refuses this member. Trouble says how.
