@@ -13,9 +13,6 @@ func TestEveryMemberNamesTheDeafOne(t *testing.T) {
 	for _, id := range []string{"a", "b"} {
 		f := newFixture(t)
 		f.report(func(r *health.Report) { r.DeafAt = "192.0.2.2:9071" }, id)
-		if id == f.Self {
-			f.down(now, "b", "c", "w")
-		}
 		f.want("warning member_deaf: member " + id + " receives no gossip at 192.0.2.2:9071")
 	}
 }

@@ -26,7 +26,7 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	if chainLost || (!s.Held() && len(s.Serving()) == 0) {
 		return nil
 	}
-	if s.stateIsStale() || s.receivesNoGossip(s.Self) {
+	if s.stateIsStale() {
 		return nil
 	}
 	for _, id := range s.State.MemberIDs() {
@@ -56,7 +56,7 @@ func (s *Snapshot) StopRisk(member string) string {
 var specificAlerts = map[string][]string{
 	hostloss.Majority: {
 		wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertNoLeader, wire.AlertOneMember, wire.AlertTwoMembers,
-		wire.AlertMembersWithoutVote, wire.AlertMemberDeaf,
+		wire.AlertMembersWithoutVote,
 	},
 	hostloss.Standby:   {wire.AlertNoStandby, wire.AlertOneMember, wire.AlertMaintenance},
 	hostloss.Finalizer: {wire.AlertFinalizerSetup},

@@ -22,27 +22,33 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
-// receivesNoGossip reports whether a live member says that it receives no gossip.
-func (s *Snapshot) receivesNoGossip(id string) bool {
-	return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != ""
-}
+// RejectedAdvice is the cure if gossip arrives, and is refused.
+const RejectedAdvice = "make cluster.name and the gossip key the same on all members"
 
+// checkGossipReception reports the live members at which no heartbeat arrives by UDP.
 func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
-		if s.receivesNoGossip(id) {
-			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
-				Detail(", so it cannot be the leader or assess the other members").
+		if p := s.Peers[id]; p.Alive && p.Report.DeafAt != "" {
+			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, p.Report.DeafAt).
+				Detail(", so reports reach it only on the raft port").
 				Detail(": %s", s.deafAdvice(id)).
 				Member(id)
 		}
 	}
 }
 
+// deafAdvice returns the cure for a member that receives no gossip.
+func (s *Snapshot) deafAdvice(id string) string {
+	for _, peer := range s.Servers {
+		if peer.RejectsGossip && (id == s.Self || id == peer.ID) {
+			return peer.Trouble + "; " + RejectedAdvice
+		}
+	}
+	return "open that port for UDP and TCP, on the other hosts too, or correct manager.advertise"
+}
+
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
 func (s *Snapshot) checkMembers(alerts *Alerts) {
-	if s.receivesNoGossip(s.Self) {
-		return // the others' state is unknown; checkGossipReception reports that
-	}
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
 	})
@@ -227,7 +233,7 @@ func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
 	advice := ""
 	if s.runsUnheard(m.ID) {
 		state = "runs, but its reports do not arrive here"
-		advice = s.unheardAdvice(m.ID)
+		advice = unheardAdvice
 	}
 	d := alerts.Add(wire.AlertMemberDown, "member %s %s", m.ID, state).Member(m.ID)
 	if m.SeenSeconds < 0 {

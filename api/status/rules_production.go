@@ -137,7 +137,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	if s.stateFromPreviousRun() { // the lease loaded from disk may be many minutes out of date
 		return
 	}
-	if command != "" && !s.stateIsStale() && !s.receivesNoGossip(s.Self) {
+	if command != "" && !s.stateIsStale() {
 		d.Hint("%s", command)
 	}
 	switch end := (l.Last + 1).UnixMilli(); {

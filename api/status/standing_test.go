@@ -188,7 +188,7 @@ func TestAMemberThatIsCatchingUpSaysOnlyThat(t *testing.T) {
 
 func TestNoAdviceAboutPortsJustAfterAnotherMembersStart(t *testing.T) {
 	for started, want := range map[time.Duration]string{
-		3 * time.Second: "c has just started", time.Minute: "open the raft and gossip ports",
+		3 * time.Second: "c has just started", time.Minute: "open the raft port",
 	} {
 		f := newFixture(t)
 		f.remove("w")

@@ -10,26 +10,8 @@ import (
 // probeNoticeTime is longer than gossip's probes take to notice a death.
 const probeNoticeTime = 30 * time.Second
 
-// RejectedAdvice is the cure if gossip arrives, and is refused.
-const RejectedAdvice = "make cluster.name and the gossip key the same on all members"
-
-// unheardAdvice returns the cure for a member that runsUnheard.
-func (s *Snapshot) unheardAdvice(id string) string {
-	if s.server(id).RejectsGossip {
-		return RejectedAdvice
-	}
-	return "check the route between the two hosts, and open the gossip port for UDP and TCP"
-}
-
-// deafAdvice returns the cure for a member that receivesNoGossip.
-func (s *Snapshot) deafAdvice(id string) string {
-	for _, peer := range s.Servers {
-		if peer.RejectsGossip && (id == s.Self || id == peer.ID) {
-			return peer.Trouble + "; " + RejectedAdvice
-		}
-	}
-	return "open that port for UDP and TCP, on the other hosts too, or correct manager.advertise"
-}
+// unheardAdvice is the cure for a member that runsUnheard. Neither gossip nor a stream connects it with this one.
+const unheardAdvice = "check the route between the two hosts, and open the raft and gossip ports"
 
 // runsUnheard reports whether there is evidence that a member runs, although its reports do not arrive here.
 func (s *Snapshot) runsUnheard(id string) bool {

@@ -88,12 +88,17 @@ func TestAnUnheardVoterCountsForTheMajority(t *testing.T) {
 func TestRejectedGossipIsNotBlamedOnAPort(t *testing.T) {
 	const cause = "b:9060 answers with another gossip key"
 	s := &Snapshot{Self: "a", Servers: []wire.RaftPeer{{ID: "b", Trouble: cause, RejectsGossip: true}, {ID: "c"}}}
-	for name, got := range map[string]string{"deaf": s.deafAdvice("a"), "unheard": s.unheardAdvice("b")} {
-		if strings.Contains(got, "port") || !strings.Contains(got, "cluster.name") {
-			t.Errorf("%s: got %q, want advice about the name and the key", name, got)
-		}
+	if got := s.deafAdvice("a"); strings.Contains(got, "port") || !strings.Contains(got, "cluster.name") {
+		t.Errorf("got %q, want advice about the name and the key", got)
 	}
-	if got := s.unheardAdvice("c"); !strings.Contains(got, "port") {
+	if got := s.deafAdvice("c"); !strings.Contains(got, "port") {
 		t.Errorf("without a rejection: got %q, want advice about the port", got)
 	}
+}
+
+func TestADeafMemberStillJudgesTheOthers(t *testing.T) {
+	f := newFixture(t)
+	f.report(func(r *health.Report) { r.DeafAt = "192.0.2.2:9071" }, f.Self)
+	f.silentFor(time.Minute, "b", false)
+	f.alert(wire.AlertMemberDown, "b")
 }

@@ -121,7 +121,7 @@ func (l *loss) checkMajority(severity, impact string) {
 	case starting >= 0:
 		l.add(Majority, severity, "%s has just started, and is not known to reach the other voters yet", working[starting])
 	default:
-		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
+		l.add(Majority, severity, "%s cannot elect a leader: open the raft port between them",
 			strings.Join(working, ", "))
 	}
 }

@@ -134,6 +134,10 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a firewall for UDP": {warning, "member", "UDP", func(p *patient) {
 			p.run(func(o *wire.Overview) { o.Members[1].RTTMs = 0 })
 		}},
+		"a member that is heard without UDP": {warning, "member", "do not arrive by UDP", func(p *patient) {
+			peer := wire.RaftPeer{ID: "m2", Alive: true, Trouble: "its heartbeats do not arrive by UDP"}
+			p.run(func(*wire.Overview) {}).on("GET /cluster/raft", wire.RaftStatus{Peers: []wire.RaftPeer{peer}})
+		}},
 		"far members": {failed, "member", "lease.slots to 6", func(p *patient) {
 			p.join()
 			p.connect(260*time.Millisecond, syscall.ECONNREFUSED)

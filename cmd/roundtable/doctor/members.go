@@ -28,7 +28,7 @@ type peer struct {
 	status *wire.Member // nil if it is known only from manager.join
 	ports  []*probe
 
-	rejection string // how it refuses this member's gossip, or ""
+	raft wire.RaftPeer // as the running manager sees it; zero if that is unknown
 }
 
 // probe is one TCP port of a peer.
@@ -109,9 +109,9 @@ func (e *exam) checkMembers(ctx context.Context) {
 		}
 	}
 	wg.Wait()
-	rejections := e.gossipRejections(ctx)
+	raftPeers := e.raftPeers(ctx)
 	for _, p := range peers {
-		p.rejection = rejections[p.name]
+		p.raft = raftPeers[p.name]
 		l := e.checkFor("member", p.name)
 		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) && e.checkTLS(ctx, l, p) {
 			e.checkListening(l, p, rtt)
@@ -119,19 +119,17 @@ func (e *exam) checkMembers(ctx context.Context) {
 	}
 }
 
-// gossipRejections returns, by member, how it refuses the running manager's gossip. It is empty if that is unknown.
-func (e *exam) gossipRejections(ctx context.Context) map[string]string {
-	rejections := map[string]string{}
+// raftPeers returns the members as the running manager's raft and gossip see them. It is empty if that is unknown.
+func (e *exam) raftPeers(ctx context.Context) map[string]wire.RaftPeer {
+	peers := map[string]wire.RaftPeer{}
 	if !e.running || e.manager == nil {
-		return rejections
+		return peers
 	}
 	raft, _ := e.manager.Raft(ctx) // a silent member is reported in any case
 	for _, p := range raft.Peers {
-		if p.RejectsGossip {
-			rejections[p.ID] = p.Trouble
-		}
+		peers[p.ID] = p
 	}
-	return rejections
+	return peers
 }
 
 // checkReached returns the round-trip time, or reports the first port that did not answer.
@@ -220,11 +218,14 @@ func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 			p.ports[closed].address, millis(rtt))
 	case !e.running || p.status == nil:
 		l.ok("%s (UDP is checked once this manager is running)", reached)
-	case !alive && p.rejection != "":
-		l.warn(status.RejectedAdvice, "%s; but for gossip, %s", reached, p.rejection)
+	case p.raft.RejectsGossip:
+		l.warn(status.RejectedAdvice, "%s; but for gossip, %s", reached, p.raft.Trouble)
 	case !alive || p.status.RTTMs == 0:
 		l.warn("allow its gossip port for UDP too, in both directions; if it just started, wait a few seconds",
 			"%s; but it has not answered any gossip ping over UDP", reached)
+	case p.raft.Trouble != "": // it is heard only on the raft port
+		l.warn("allow the gossip port for UDP and TCP, in both directions",
+			"%s; but for gossip: %s", reached, p.raft.Trouble)
 	default:
 		l.ok("%s; over UDP: gossip", reached)
 	}
