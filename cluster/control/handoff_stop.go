@@ -8,42 +8,83 @@ import (
 	"roundtable/fsm"
 )
 
-// GiveUpLease gives up production before this manager stops. It hands off to the best standby. If there is none or the
-// handoff fails, it releases the lease, so that the others need not wait for it to expire. It returns when this
-// member no longer holds the lease, or with ctx's error. The node may then be stopped.
+// A member that stops must neither take the lease with it, nor get it after it has gone. So it first waits until the
+// others know that it is unfit, and until whatever they decided before has arrived. From then on the lease cannot come
+// to it. If it has the lease at that point, it passes it on.
+
+// reportPropagationDelay is how long a report takes to reach the others, plus a margin: gossip sends at most four
+// reports per second.
+const reportPropagationDelay = 400 * time.Millisecond
+
+var errNoLeader = errors.New("there is no leader")
+
+// GiveUpLease gives up production before this manager stops. It hands off to the best standby, and to the next one if
+// that fails. If none is left, it releases the lease, so that the others need not wait for it to expire. It returns
+// when this member neither holds the lease nor can get it, or when ctx ends. The node may then be stopped.
 func (m *Manager) GiveUpLease(ctx context.Context) error {
-	asked := false
-	m.stopping.Store(true)
-	s, _ := m.cluster.View()
-	m.cluster.Publish(m.report(s))
+	if !m.stopping.Swap(true) {
+		m.announceStop(ctx)
+	}
+	tried := map[string]bool{}
 	for {
-		s, changed := m.cluster.View()
-		l := s.Lease
-		if m.node == nil || !m.Holds(l) {
-			return nil
-		}
-		running, parent := handoffInProgress(s)
+		err := Recheck(ctx, Fresh, func() error { return m.ensureHandoff(ctx, tried) })
+		s, _ := m.cluster.View()
 		switch {
-		case running: // a handoff is running, possibly the one we need
-		case asked:
-			return m.releaseOnStop(ctx, l, "the manager is stopping")
-		default:
-			asked = true
-			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {
-				asked = false // another handoff started first, or the parent operation ended: retry at the next change
-			} else if err != nil {
-				m.log.Warn("handoff before the stop failed", "err", err)
-				return m.releaseOnStop(ctx, l, "the manager is stopping and there is no fit standby")
-			} else {
-				continue
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), l, "the manager is stopping"))
-		case <-changed:
+		case !m.Holds(s.Lease):
+			return nil
+		case err != nil:
+			m.log.Warn("handoff before the stop failed", "err", err)
+			return m.Release(context.WithoutCancel(ctx), s.Lease, "the manager is stopping and there is no fit standby")
+		case !Sleep(ctx, HoldWait):
+			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), s.Lease, "the manager is stopping"))
 		}
 	}
+}
+
+// announceStop reports that this member is stopping, and waits for any grant or transfer that was decided without that
+// report. A handoff before its stop step is no reason to wait, since the holder checks the target last.
+func (m *Manager) announceStop(ctx context.Context) {
+	s, _ := m.cluster.View()
+	m.cluster.Publish(m.report(s))
+	if m.first.NoProducer {
+		return
+	}
+	Sleep(ctx, reportPropagationDelay)
+	ctx, cancel := context.WithTimeout(ctx, Fresh)
+	defer cancel()
+	if leader, _ := m.cluster.Leader(); leader != "" {
+		_ = m.cluster.Barrier(ctx) // if it fails, so would a grant
+	}
+	for {
+		s, _ = m.cluster.View()
+		o, _ := s.HandoffOf(m.id)
+		if o.Current().Name != fsm.StepStop || !Sleep(ctx, HoldWait) {
+			return
+		}
+	}
+}
+
+// ensureHandoff starts a handoff if this member holds the lease, and none is running. Its target is the best standby
+// that is not in tried, to which it is added.
+func (m *Manager) ensureHandoff(ctx context.Context, tried map[string]bool) error {
+	s, _ := m.cluster.View()
+	leader, _ := m.cluster.Leader()
+	running, parent := handoffInProgress(s)
+	switch {
+	case !m.Holds(s.Lease):
+		return nil
+	case leader == "":
+		return errNoLeader
+	case running:
+		return nil
+	}
+	to, err := bestStandby(s, m.cluster.Peers(), tried, m.now())
+	if err != nil {
+		return err
+	}
+	_, err = m.startHandoff(ctx, to, "now", parent, "")
+	tried[to] = err == nil
+	return err
 }
 
 // handoffInProgress reports whether a handoff is running, and the rolling operation that a new handoff would belong to.
@@ -58,15 +99,4 @@ func handoffInProgress(s *fsm.State) (handoff bool, parent uint64) {
 		}
 	}
 	return handoff, parent
-}
-
-// reportPropagationDelay is how long a report takes to reach the others, plus a margin: gossip sends at most four
-// reports per second.
-const reportPropagationDelay = 400 * time.Millisecond
-
-// releaseOnStop releases the lease of a stopping member after the others have received its report. Otherwise the leader
-// might see it as the only fit member and grant it the lease again.
-func (m *Manager) releaseOnStop(ctx context.Context, l fsm.Lease, reason string) error {
-	Sleep(ctx, reportPropagationDelay)
-	return m.Release(context.WithoutCancel(ctx), l, reason) // the release has its own time limit
 }

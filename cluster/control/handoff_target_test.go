@@ -2,6 +2,7 @@ package control
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"roundtable/cluster/health"
@@ -59,5 +60,23 @@ func TestAHandoffIsDoneAlthoughTheOnlyOtherNodeHasStopped(t *testing.T) {
 		c.reconcile(t, &handoffLeader{c.Manager})
 		o, _ := c.group.State.Operation(9)
 		return o.Outcome
+	})
+}
+
+func TestTheHolderChecksTheTargetAfterItsLastBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newScene(t)
+		c.s.Operations = []fsm.Operation{{
+			ID: 9, Kind: fsm.KindHandoff, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepStop, Assignee: "a"}},
+			Handoff: &fsm.Handoff{From: "a", To: "b", When: "now", Epoch: c.s.Lease.Epoch},
+		}}
+		time.AfterFunc(blockTimeout/2, func() {
+			c.group.Report(func(id string, p *health.Peer) { p.Report.Fit = id != "b" })
+		})
+		c.reconcile(t, &handoffMember{c.Manager})
+		o, _ := c.group.State.Operation(9)
+		if closed := c.gate.View().Closed; o.Outcome != fsm.Failed || closed != 0 {
+			t.Errorf("got a handoff that is %s and a gate closed for epoch %d, want a failure and an open gate", o.Outcome, closed)
+		}
 	})
 }
