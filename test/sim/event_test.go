@@ -28,7 +28,7 @@ func (e event) kind() string {
 		}
 		names = append(names, name)
 	}
-	if len(names) > 2 {
+	if len(names) > 2 && !e.isMeeting() {
 		return "storm"
 	}
 	return strings.Join(names, " + ")
@@ -37,6 +37,8 @@ func (e event) kind() string {
 // group is the kind, less specific for several steps.
 func (e event) group() string {
 	switch {
+	case e.isMeeting():
+		return "meeting"
 	case len(e.steps) > 2:
 		return "storm"
 	case len(e.steps) == 2:
@@ -49,6 +51,8 @@ func (e event) group() string {
 func (e event) limit(s schedule) int {
 	const sentEarly = span(450 * time.Millisecond) // the last block of a window, by nodeos
 	switch gaps, full := s.Producers > 1, s.Fill > 0; {
+	case e.isMeeting():
+		return 0
 	case gaps && e.kind() == "signer-slow holder" && e.steps[0].By+s.P2P-slices.Min(s.Skew[:]) >= sentEarly:
 		return 1 // that block misses the next producer, whatever the lease
 	case gaps && len(e.steps) == 1 && e.kind() == "peerless holder":

@@ -218,6 +218,13 @@ func (w *world) stop(m *member) error {
 	if m.exited.Load() {
 		return w.kill(m) // only removes its leftovers
 	}
+	err := m.shutDown()
+	m.cluster = nil
+	return err
+}
+
+// shutDown closes the parts of a member in the order of package manager. It changes no field of the member.
+func (m *member) shutDown() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	err := m.manager.GiveUpLease(ctx)
@@ -226,6 +233,5 @@ func (w *world) stop(m *member) error {
 	err = errors.Join(err, m.cluster.Close(ctx))
 	m.gate.die()
 	m.node.die()
-	m.cluster = nil
 	return err
 }
