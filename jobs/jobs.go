@@ -33,6 +33,7 @@ type Config struct {
 	Cluster     schedule.Cluster
 	Clock       func() (wrong bool, skew time.Duration) // see control.Manager.Clock
 	FollowedBy  func(member string) bool                // see cluster.Cluster.FollowedBy
+	QuorumSince func() time.Time                        // see cluster.Cluster.QuorumSince
 
 	Node      *nodeapi.Client // nil on a witness
 	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
@@ -44,12 +45,13 @@ type Config struct {
 
 // Jobs is one member's job subsystem.
 type Jobs struct {
-	cfg     Config
-	logs    runner.Logs
-	files   *spec.Files
-	runner  *runner.Runner
-	delays  *metrics.Histogram
-	actions *action.Sender // nil on a witness
+	cfg       Config
+	logs      runner.Logs
+	files     *spec.Files
+	runner    *runner.Runner
+	scheduler *schedule.Scheduler
+	delays    *metrics.Histogram
+	actions   *action.Sender // nil on a witness
 }
 
 // New wires up the components, without starting anything or touching a file.
@@ -83,6 +85,10 @@ func New(cfg Config) *Jobs {
 		run.Executors[fsm.JobAction] = j.actions
 	}
 	j.runner = runner.New(run)
+	j.scheduler = schedule.New(schedule.Config{
+		Cluster: cfg.Cluster, Clock: cfg.Clock, FollowedBy: cfg.FollowedBy, QuorumSince: cfg.QuorumSince, Now: cfg.Now,
+		Log: cfg.Log,
+	})
 	return j
 }
 
@@ -126,6 +132,10 @@ func (j *Jobs) Run(ctx context.Context) {
 		defer panics.Recover(ctx)
 		j.files.Run(ctx)
 	})
+	wg.Go(func() {
+		defer panics.Recover(ctx)
+		j.scheduler.Run(ctx)
+	})
 	if j.actions != nil {
 		wg.Go(func() {
 			defer panics.Recover(ctx)
@@ -136,12 +146,7 @@ func (j *Jobs) Run(ctx context.Context) {
 }
 
 // Lead schedules runs and assigns their attempts while this member is the leader.
-func (j *Jobs) Lead(ctx context.Context, since time.Time) {
-	c := j.cfg
-	schedule.Lead(ctx, schedule.Config{
-		Cluster: c.Cluster, Clock: c.Clock, FollowedBy: c.FollowedBy, Now: c.Now, Log: c.Log,
-	}, since)
-}
+func (j *Jobs) Lead(ctx context.Context, since time.Time) { j.scheduler.Lead(ctx, since) }
 
 // Extension returns the routes, alerts and metrics of jobs.
 func (j *Jobs) Extension(c api.Config) api.Extension {

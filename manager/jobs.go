@@ -30,6 +30,7 @@ func (m *manager) newJobs() *jobs.Jobs {
 	conf := jobs.Config{
 		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.ClockSkew, Now: m.clock.Now,
 		Log: m.log.With(logkey.Part, "jobs"), Hold: m.holdHook(), FollowedBy: m.cluster.FollowedBy,
+		QuorumSince: m.cluster.QuorumSince,
 	}
 	if m.local != nil {
 		conf.Node = m.local.Client

@@ -21,15 +21,26 @@ type Cluster interface {
 	Peers() map[string]health.Peer
 }
 
-// Config configures Lead. All fields are required.
+// Config configures a Scheduler. All fields are required.
 type Config struct {
 	Cluster Cluster
 	Clock   func() (wrong bool, skew time.Duration) // as control.Manager.Clock
 	Now     func() time.Time                        // with a monotonic reading
 	Log     *slog.Logger
 
-	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy
+	FollowedBy  func(member string) bool // as cluster.Cluster.FollowedBy
+	QuorumSince func() time.Time         // as cluster.Cluster.QuorumSince
 }
+
+// Scheduler is one member's part in scheduling jobs. Call Run on every member, and Lead while it leads.
+type Scheduler struct {
+	cfg   Config
+	mu    sync.Mutex
+	watch watch // guarded by mu
+}
+
+// New returns a Scheduler; it starts nothing.
+func New(c Config) *Scheduler { return &Scheduler{cfg: c, watch: watch{}} }
 
 const (
 	// maxClockSkew is how far two clocks may differ if there is no third one to compare with.
@@ -45,8 +56,9 @@ const (
 // Lead fires jobs and replaces lost attempts until ctx is canceled. It runs only on the leader; "since" is when this
 // member finished applying earlier leaders' entries. Without jobs, it only checks for cluster outages and records them
 // (outage.go).
-func Lead(ctx context.Context, c Config, since time.Time) {
-	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, retries: map[string]retry{},
+func (sch *Scheduler) Lead(ctx context.Context, since time.Time) {
+	c := sch.cfg
+	l := &leader{Config: c, since: since, scheduler: sch, proposed: map[string]decision{}, retries: map[string]retry{},
 		results: make(chan proposalResult)}
 	defer l.proposals.Wait()
 	defer panics.Recover(ctx)
@@ -75,8 +87,8 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 // leader has at most one proposal in flight for each job, and proposals for different jobs never wait for each other.
 type leader struct {
 	Config
-	since     time.Time
-	watch     watch
+	since     time.Time // when its barrier completed
+	scheduler *Scheduler
 	proposed  map[string]decision // in-flight proposals, by job
 	retries   map[string]retry    // by job
 	results   chan proposalResult
@@ -106,7 +118,7 @@ type proposalResult struct {
 // reconcile proposes every job's next step, and returns how long to sleep if the state does not change. Nothing starts
 // while the clock is wrong.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clockWrong bool) time.Duration {
-	l.watch.update(s, now)
+	attempts := l.scheduler.observe(s, now)
 	maps.DeleteFunc(l.retries, func(id string, _ retry) bool { return s.Jobs[id].Revision == 0 })
 	jobPlanner := newPlanner(s, l.Cluster.Peers(), now)
 	jobPlanner.since = l.since
@@ -123,7 +135,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clo
 			wait = min(wait, left)
 			continue
 		}
-		d := decision{command: l.watch.abandon(s, j, now)}
+		d := decision{command: attempts.abandon(s, j, now)}
 		if d.command == nil && !clockWrong {
 			d = jobPlanner.plan(j)
 		}

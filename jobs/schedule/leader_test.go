@@ -8,6 +8,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/jobs/runner"
+	"roundtable/jobs/schedule"
 )
 
 func TestTheLeaderFiresOnTimeUnlessItsClockIsOff(t *testing.T) {
@@ -40,4 +41,54 @@ func TestTheLeaderFiresOnTimeUnlessItsClockIsOff(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
+}
+
+// alternateLeaders moves the leadership among some members every 2 s.
+func (w *world) alternateLeaders(d time.Duration, ids ...string) {
+	for turn := range int(d / (2 * time.Second)) {
+		w.lead(ids[turn%len(ids)])
+		time.Sleep(2 * time.Second)
+	}
+}
+
+func TestSilenceOutlivesLeadersButNotTheQuorum(t *testing.T) {
+	for name, quorumBreaks := range map[string]bool{"the leadership moves": false, "the quorum breaks": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 0, t.TempDir())
+				defer w.end()
+				w.execute = func(ctx context.Context, _ *process, _ runner.Attempt) runner.Result {
+					<-ctx.Done()
+					return runner.Result{End: fsm.EndFinal}
+				}
+				abandoned := false
+				w.applied = func(_, _ *fsm.State, e fsm.Entry) {
+					if _, ok := e.Command.(fsm.AbandonAttempt); ok {
+						abandoned = true
+					}
+				}
+				for _, id := range members {
+					w.start(id)
+				}
+				w.lead("a")
+				spec := periodic
+				spec.When.Every = 1000
+				spec.Member = "c"
+				w.add(spec)
+				time.Sleep(2 * time.Second)
+				w.cutOff("c", true)
+				w.alternateLeaders(schedule.Silence/2, "a", "b")
+				if quorumBreaks {
+					w.cutOff("a", false)
+					w.cutOff("b", false)
+				}
+				w.alternateLeaders(schedule.Silence-time.Second, "a", "b")
+				w.locked(func() {
+					if abandoned == quorumBreaks {
+						t.Errorf("abandoned: got %t, want %t", abandoned, !quorumBreaks)
+					}
+				})
+			})
+		})
+	}
 }

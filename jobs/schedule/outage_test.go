@@ -34,7 +34,13 @@ func TestWhatCountsAsAnOutage(t *testing.T) {
 		"two restart":      {func(w *world) { w.restart(time.Second, "b", "c") }, 1},
 		"all were frozen":  {func(w *world) { w.restart(2 * time.Minute) }, 1},
 		"one of two alive": {func(w *world) { w.cutOff("c", true); w.restart(time.Second, "b") }, 1},
-		"another history":  {func(w *world) { w.diverged = "b"; w.restart(time.Second, "a") }, 1},
+		"another history":  {func(w *world) { w.locked(func() { w.diverged = "b" }); w.restart(time.Second, "a") }, 1},
+		"one of two alive, and no leader stays": {func(w *world) {
+			w.cutOff("c", true)
+			w.restart(time.Second, "b")
+			w.alternateLeaders(time.Minute, "a", "b")
+			w.depose()
+		}, 1},
 		"a rolling restart": {func(w *world) {
 			for _, id := range members {
 				w.restart(time.Second, id)

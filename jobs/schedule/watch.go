@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"time"
@@ -8,13 +9,48 @@ import (
 	"roundtable/fsm"
 )
 
-// watch times the running attempts, by id. It uses the leader's monotonic clock, and counts from when this leader first
-// saw each change: the state's times come from other clocks, and no report can be committed without a leader.
+// watch times the running attempts, by id. It uses this member's monotonic clock, and counts from when it first saw
+// each change, since the state's times come from other clocks.
 type watch map[uint64]observedAttempt
 
 type observedAttempt struct {
 	attempt                     fsm.Attempt
 	started, reported, advanced time.Time
+}
+
+// Run times the attempts until ctx is canceled, so that their limits do not begin again when this member is elected.
+func (sch *Scheduler) Run(ctx context.Context) {
+	for {
+		s, changed := sch.cfg.Cluster.View()
+		sch.observe(s, sch.cfg.Now())
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		}
+	}
+}
+
+// observe returns the times of the attempts that run in s.
+func (sch *Scheduler) observe(s *fsm.State, now time.Time) watch {
+	sch.mu.Lock()
+	defer sch.mu.Unlock()
+	sch.watch.update(s, now)
+	return sch.watch.countedFrom(sch.cfg.QuorumSince())
+}
+
+// countedFrom returns a copy without any time before the quorum began, since no report could be committed then.
+func (w watch) countedFrom(quorumSince time.Time) watch {
+	counted := maps.Clone(w)
+	for id, seen := range w {
+		for _, at := range []*time.Time{&seen.started, &seen.reported, &seen.advanced} {
+			if at.Before(quorumSince) {
+				*at = quorumSince
+			}
+		}
+		counted[id] = seen
+	}
+	return counted
 }
 
 func (w watch) update(s *fsm.State, now time.Time) {

@@ -47,7 +47,9 @@ type process struct {
 	id, incarnation string
 	ctx             context.Context
 	stop            context.CancelFunc
+	scheduler       *schedule.Scheduler
 	cut             bool
+	connected       time.Time // when it started, or was last cut off
 	view            *fsm.State
 	changed         chan struct{}
 }
@@ -125,6 +127,7 @@ func (w *world) start(id string) {
 	p := &process{w: w, id: id, changed: make(chan struct{})}
 	p.incarnation = fmt.Sprintf("%s%031x", id, time.Now().UnixNano())
 	p.ctx, p.stop = context.WithCancel(context.Background())
+	p.connected = p.now()
 	w.locked(func() { w.processes[id] = p })
 	m := w.records[id]
 	m.Incarnation, m.Raft, m.API, m.Fence = p.incarnation, id+":1", "https://"+id, "gate"
@@ -136,6 +139,11 @@ func (w *world) start(id string) {
 		Placeholders: func(string) *strings.Replacer { return strings.NewReplacer() },
 		Executors:    map[fsm.JobKind]runner.Executor{fsm.JobAction: p, fsm.JobCommand: p}})
 	w.wg.Go(func() { r.Run(p.ctx) })
+	p.scheduler = schedule.New(schedule.Config{
+		Cluster: p, Clock: p.clock, Now: p.now, FollowedBy: p.followedBy, QuorumSince: p.quorumSince,
+		Log: slog.New(slog.DiscardHandler),
+	})
+	w.wg.Go(func() { p.scheduler.Run(p.ctx) })
 }
 
 // lead makes a member the only leader. Delayed proposals of the one before may still arrive.
@@ -144,21 +152,31 @@ func (w *world) lead(id string) {
 	p := w.processes[id]
 	ctx, depose := context.WithCancel(p.ctx)
 	w.depose = depose
-	clock := func() (off bool, apart time.Duration) {
-		w.locked(func() { off = w.clockOff })
-		return off, 0
-	}
-	diverged := w.diverged
-	c := schedule.Config{
-		Cluster: p, Clock: clock, Now: p.now, FollowedBy: func(id string) bool { return id != diverged },
-		Log: slog.New(slog.DiscardHandler),
-	}
-	w.wg.Go(func() { schedule.Lead(ctx, c, p.now()) })
+	w.wg.Go(func() { p.scheduler.Lead(ctx, p.now()) })
+}
+
+func (p *process) clock() (off bool, apart time.Duration) {
+	p.w.locked(func() { off = p.w.clockOff })
+	return off, 0
+}
+
+func (p *process) followedBy(id string) (follows bool) {
+	p.w.locked(func() {
+		other := p.w.processes[id]
+		follows = id != p.w.diverged && other != nil && !other.cut && other.ctx.Err() == nil
+	})
+	return follows
+}
+
+func (p *process) quorumSince() (since time.Time) {
+	p.w.locked(func() { since = p.connected })
+	return since
 }
 
 func (w *world) cutOff(id string, cut bool) {
 	w.locked(func() {
 		w.processes[id].cut = cut
+		w.processes[id].connected = w.processes[id].now()
 		w.publish()
 	})
 }

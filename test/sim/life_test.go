@@ -111,6 +111,10 @@ func (w *world) start(m *member) error {
 	m.end, m.done = cancel, make(chan struct{})
 	manager, others, raft, done, id := m.manager, m.operations, m.cluster, m.done, m.id
 	runsJobs := w.jobsDir != "" || w.sched.Jobs
+	scheduler := jobschedule.New(jobschedule.Config{
+		Cluster: replicated, Clock: manager.ClockSkew, FollowedBy: raft.FollowedBy, QuorumSince: raft.QuorumSince,
+		Now: c.Now, Log: logger,
+	})
 	go func() {
 		defer close(done)
 		var wg sync.WaitGroup
@@ -120,9 +124,7 @@ func (w *world) start(m *member) error {
 				leader.Go(func() { manager.Lead(ctx, since) })
 				leader.Go(func() { others.Lead(ctx, since) })
 				if runsJobs {
-					jobschedule.Lead(ctx, jobschedule.Config{
-						Cluster: replicated, Clock: manager.ClockSkew, FollowedBy: raft.FollowedBy, Now: c.Now, Log: logger,
-					}, since)
+					scheduler.Lead(ctx, since)
 				}
 				leader.Wait()
 			})
@@ -132,6 +134,7 @@ func (w *world) start(m *member) error {
 		wg.Go(func() { w.read(ctx, id, raft, frozen) })
 		wg.Go(func() { watchClock(ctx, frozen, g, c.OnFatal) })
 		if runsJobs {
+			wg.Go(func() { scheduler.Run(ctx) })
 			runner.New(runner.Config{
 				Member: id, Incarnation: c.Incarnation, Cluster: replicated, Dir: w.jobsDir, Now: c.Now,
 				Started: func(time.Duration) {}, Log: slog.New(slog.DiscardHandler),
