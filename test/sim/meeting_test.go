@@ -106,6 +106,10 @@ func (w *world) leave(st step, m *member) (func() error, error) {
 		return nil, nil
 	}
 	m.exited.Store(true) // no other step may use it
+	limit := maxStopTime
+	if w.sched.Fill > 0 { // with full blocks, the running handoff waits for a lease that begins seconds ahead
+		limit += 3 * time.Second
+	}
 	stop := func() error {
 		if st.Way == "reload" {
 			m.handOffForReload()
@@ -114,8 +118,8 @@ func (w *world) leave(st step, m *member) (func() error, error) {
 		err := m.shutDown()
 		took := time.Since(began)
 		w.note("%s has stopped after %v", m.id, took)
-		if took > maxStopTime {
-			return errors.Join(err, fmt.Errorf("the stop of %s took %v, want at most %v", m.id, took, maxStopTime))
+		if took > limit {
+			return errors.Join(err, fmt.Errorf("the stop of %s took %v, want at most %v", m.id, took, limit))
 		}
 		return err
 	}
