@@ -222,7 +222,10 @@ func TestVirtualAMemberWithoutGossipKeepsItsSeat(t *testing.T) {
 			return err
 		}
 		f.Store(&block{gossipTCP: always, udp: func(from, to string) bool { return from == "m4" || to == cfg.GossipBind }})
-		w.report(time.Minute)
+		if err := w.until("memberlist gives m4 up", func() bool { return !w.members[w.leader()].Peers()["m4"].Listed }); err != nil {
+			return err
+		}
+		w.report(2 * cfg.DeadAfter)
 		if !votes() {
 			return errors.New("m4 was removed although raft reaches it")
 		}
@@ -299,17 +302,14 @@ func TestVirtualAReportThatTCPDeliversLateIsNotFresh(t *testing.T) {
 	virtualOf(t, 1, f.prepare, func(w *world) error {
 		f.Store(&block{udp: always})
 		w.report(2 * time.Second)
-		seen := w.members["m2"].Peers()["m3"].Seen
 		w.hub.Cut("m3", "m2")
 		w.report(500 * time.Millisecond)
-		if err := w.crash("m3"); err != nil {
-			return err
-		}
 		time.Sleep(time.Second)
 		w.hub.Heal()
 		time.Sleep(100 * time.Millisecond)
-		if got := w.members["m2"].Peers()["m3"].Seen; !got.Equal(seen) {
-			return fmt.Errorf("the dead member was seen again after %v", got.Sub(seen))
+		// The report is 1.6 s old, and a frame may be late by 900 ms.
+		if age := time.Since(w.members["m2"].Peers()["m3"].Seen); age < 700*time.Millisecond {
+			return fmt.Errorf("the report counts as %v old, want at least 700 ms", age)
 		}
 		return nil
 	})
