@@ -372,3 +372,6 @@ func (c *Cluster) server(id string) (raft.Server, bool) {
 func (c *Cluster) servers() []raft.Server {
 	return c.raft.GetConfiguration().Configuration().Servers
 }
+
+// HasOtherVoters reports whether raft's configuration has a voter besides this member.
+func (c *Cluster) HasOtherVoters() bool { return len(c.otherVoters()) > 0 }

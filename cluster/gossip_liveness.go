@@ -26,6 +26,8 @@ func copyLiveness(to, from *health.Report) {
 	to.Foreign = from.Foreign
 	to.Epoch = from.Epoch
 	to.LeaseEnd = from.LeaseEnd
+	to.NextEpoch = from.NextEpoch
+	to.NodeSince = from.NodeSince
 	to.Stability.NotYetStable, to.Stability.Untried = from.Stability.NotYetStable, from.Stability.Untried
 }
 

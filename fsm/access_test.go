@@ -221,7 +221,9 @@ func TestAnEntryHasTheLowestVersion(t *testing.T) {
 	var list []wanted
 	for _, table := range [][]rule{leaseRules, memberRules, clusterRules, roundRules, operationRules} {
 		for _, r := range table {
-			if VersionOfKind(r.do.Kind()) == 1 { // none of them uses newer fields
+			if release, ok := r.do.(Release); ok && release.Cause != "" {
+				list = append(list, wanted{Entry{At: 1, By: "a", Command: release}, ReleaseCauseSince})
+			} else if VersionOfKind(r.do.Kind()) == 1 { // none of the others uses newer fields
 				list = append(list, wanted{Entry{At: 1, By: "a", Key: "k", Command: r.do}, 1})
 			}
 		}

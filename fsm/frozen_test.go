@@ -247,6 +247,14 @@ func frozenStepsOfVersion13() []step {
 	yieldBefore := func(later uint64) step {
 		return func(s *State) Command { return Yield{From: s.Lease.Last + 1, BeforeEpoch: s.Lease.Epoch + later} }
 	}
+	grantAgain := func(s *State) Command {
+		l := s.Lease
+		return Grant{Epoch: l.Epoch + 1, Holder: "s", Incarnation: s.Members["s"].Incarnation, First: l.Last + 1, Last: l.Last + 2}
+	}
+	releaseWithCause := func(s *State) Command {
+		l := s.Lease
+		return Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last, Cause: ReleaseStop, Reason: "it stops"}
+	}
 	withProgram := func(s *State) Command {
 		put := putJob(byCommand)(s).(PutJob)
 		put.Program = "0123456789abcdef"
@@ -254,7 +262,7 @@ func frozenStepsOfVersion13() []step {
 	}
 	return steps(
 		replaceOverlay, as(PatchCluster{Overlay: ptr(""), ReplacesOverlay: ptr(uint64(1))}),
-		yieldBefore(0), yieldBefore(1),
+		grantAgain, releaseWithCause, grantAgain, releaseWithCause, yieldBefore(0), yieldBefore(1),
 		as(RemoveJob{ID: "k", Force: true}), as(RemoveJob{ID: "j", Force: true}),
 		putJob(pays), fire, signTx("e"), succeed, as(RemoveJob{ID: "j"}), putJob(pays), fire,
 		as(RemoveJob{ID: "j"}), withProgram, request, fire,

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"roundtable/chain"
 )
@@ -27,7 +28,29 @@ type Lease struct {
 	First       chain.Slot `json:"first"`
 	Last        chain.Slot `json:"last"`
 	Released    bool       `json:"released"` // the epoch has ended for good; Last is then the last signed slot
+
+	// Cause and Reason are those of the Release that ended the epoch. Both are empty after a transfer, and after a release
+	// without a cause. Past leases keep only the cause. Since version 13.
+	Cause  ReleaseCause `json:"cause,omitempty"`
+	Reason string       `json:"reason,omitempty"`
 }
+
+// ReleaseCause says why a holder gave its lease up.
+type ReleaseCause string
+
+// The causes of a release.
+const (
+	ReleaseStop  ReleaseCause = "stop"  // its manager or its node is stopped on purpose
+	ReleaseFork  ReleaseCause = "fork"  // the block of a hard fork is reached
+	ReleaseYield ReleaseCause = "yield" // a node outside the cluster is to produce
+
+	ReleaseNoBlock     ReleaseCause = "no_block"     // its node ran, but built no block during the whole lease
+	ReleaseNoSignature ReleaseCause = "no_signature" // its signer failed, and signed nothing during the whole lease
+	ReleaseFault       ReleaseCause = "fault"        // any other failure
+)
+
+// ReleaseCauseSince is the entry version that introduced Release.Cause.
+const ReleaseCauseSince = 13
 
 // Open reports whether the state allows the holder to sign.
 func (l Lease) Open() bool { return l.Epoch > 0 && !l.Released }
@@ -67,6 +90,8 @@ type Release struct {
 	Block       chain.Block `json:"block"`
 	Reason      string      `json:"reason,omitempty"`
 	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Since version 7
+
+	Cause ReleaseCause `json:"cause,omitempty"` // since version 13
 }
 
 // Transfer is a release and the next grant in one entry: the single commit of a handoff. It is validated as a Release,
@@ -98,7 +123,9 @@ func (c Grant) minVersion() uint32 {
 
 func (c Extend) minVersion() uint32 { return versionIf(finalSince, c.Final != chain.Block{}) }
 
-func (c Release) minVersion() uint32 { return versionIf(finalSince, c.Final != chain.Block{}) }
+func (c Release) minVersion() uint32 {
+	return max(versionIf(finalSince, c.Final != chain.Block{}), versionIf(ReleaseCauseSince, c.Cause != ""))
+}
 
 func (c Grant) clipped() Command {
 	c.Reason = clip(c.Reason)
@@ -154,12 +181,17 @@ func (c Extend) apply(s *State, _ Entry) error {
 
 func (c Release) clipped() Command {
 	c.Reason = clip(c.Reason)
+	c.Cause = ReleaseCause(clip(string(c.Cause)))
 	return c
 }
 
 func (c Release) apply(s *State, e Entry) error {
 	if err := s.release(c.Epoch, c.Incarnation, c.Signed, c.Block); err != nil {
 		return err
+	}
+	if c.Cause != "" {
+		s.Lease.Cause = c.Cause
+		s.Lease.Reason = c.Reason
 	}
 	s.advanceFinal(c.Final)
 	s.record(e, Event{
@@ -247,10 +279,24 @@ func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, blo
 
 func (s *State) grant(l Lease, after chain.Block) {
 	if s.Lease.Epoch > 0 {
+		s.Lease.Reason = ""
 		s.Past = appendBounded(s.Past, s.Lease, maxPast)
 	}
 	s.Lease = l
 	s.After = after
+}
+
+// LastLeaseOf returns a member's newest lease; zero if the state remembers none.
+func (s *State) LastLeaseOf(id string) Lease {
+	if s.Lease.Holder == id {
+		return s.Lease
+	}
+	for _, l := range slices.Backward(s.Past) {
+		if l.Holder == id {
+			return l
+		}
+	}
+	return Lease{}
 }
 
 func reasonSuffix(reason string) string {

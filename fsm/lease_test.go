@@ -25,7 +25,9 @@ func atStep(step string) func(testing.TB) *State {
 const handoffID = 7 // the handoff in handing: born has five entries, the grant is the sixth
 
 func holds(epoch uint64, id string, n int, first, last chain.Slot, over bool) func(*State) bool {
-	return func(s *State) bool { return s.Lease == Lease{epoch, id, inc(id, n), first, last, over} }
+	return func(s *State) bool {
+		return s.Lease == Lease{Epoch: epoch, Holder: id, Incarnation: inc(id, n), First: first, Last: last, Released: over}
+	}
 }
 
 var leaseRules = []rule{
@@ -73,6 +75,12 @@ var leaseRules = []rule{
 	}},
 	{name: "release of all that was granted", on: leased, do: releaseOf(1, inc("a", 0), 107, block(107), ""), check: holds(1, "a", 0, 100, 107, true)},
 	{name: "release with nothing signed", on: leased, do: releaseOf(1, inc("a", 0), 99, chain.Block{}, ""), check: holds(1, "a", 0, 100, 99, true)},
+	{name: "release with a cause", on: leased, do: Release{Epoch: 1, Incarnation: inc("a", 0), Signed: 103, Cause: ReleaseStop, Reason: "why"}, check: func(s *State) bool {
+		next, _ := s.Apply(Entry{Index: s.Index + 1, Command: grantOf(2, "b", inc("b", 0), 104, 107, "")})
+		past := next.LastLeaseOf("a")
+		return s.Lease.Cause == ReleaseStop && s.Lease.Reason == "why" && past.Cause == ReleaseStop && past.Reason == "" && next.Lease.Cause == ""
+	}},
+	{name: "release without a cause", on: leased, do: releaseOf(1, inc("a", 0), 103, block(103), "why"), check: holds(1, "a", 0, 100, 103, true)},
 	{name: "release below the range", on: leased, do: releaseOf(1, inc("a", 0), 98, block(98), ""), want: ErrRange},
 	{name: "release beyond the range", on: leased, do: releaseOf(1, inc("a", 0), 108, block(108), ""), want: ErrRange},
 	{name: "release of the last number", on: leased, do: releaseOf(1, inc("a", 0), math.MaxUint64, chain.Block{}, ""), want: ErrRange},
@@ -84,7 +92,7 @@ var leaseRules = []rule{
 
 	{name: "transfer", on: leased, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, 0, 0}, check: func(s *State) bool {
 		return holds(2, "b", 0, 104, 107, false)(s) && s.After == block(103) && s.LastBlock == block(103) &&
-			s.Past[0] == Lease{1, "a", inc("a", 0), 100, 103, true}
+			s.Past[0] == Lease{Epoch: 1, Holder: "a", Incarnation: inc("a", 0), First: 100, Last: 103, Released: true}
 	}},
 	{name: "transfer with nothing signed", on: leased, do: Transfer{1, inc("a", 0), 99, chain.Block{}, "b", inc("b", 0), 107, 0, 0}, check: holds(2, "b", 0, 100, 107, false)},
 	{name: "transfer to itself", on: leased, do: Transfer{1, inc("a", 0), 103, block(103), "a", inc("a", 0), 107, 0, 0}, check: holds(2, "a", 0, 104, 107, false)},

@@ -84,7 +84,7 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 		s.Round.Schedule = c.now
 		k.recordSchedule(NodeView{Schedule: c.now, Head: chain.Block{Slot: 96}})
 		in := releaseInput{state: s, ours: true, owner: k.owner, now: 97, resumed: 60, gate: GateView{Given: 83}, node: NodeView{State: "running", Healthy: true}}
-		if reason := planRelease(in); (reason != "") != c.silent {
+		if _, reason := planRelease(in); (reason != "") != c.silent {
 			t.Errorf("%s: got reason %q, want a reason to release = %v", c.name, reason, c.silent)
 		}
 	}

@@ -79,15 +79,14 @@ func TestPlanLease(t *testing.T) {
 			report(c, "a", func(p *health.Peer) { p.Seen = testNow.Add(-2 * time.Second) })
 		}, "b", 105, "failover"},
 		{"a leader whose clock is off grants nothing", func(c change) { c.in.now, c.in.ahead = 104, 600*time.Millisecond }, "", 0, "clock"},
-		{"a new leader that heard nobody's clock waits", func(c change) { c.in.now, c.in.since, c.in.offsets, c.s.Lease.Released = 105, 102, nil, true }, "", 0, "compared its clock"},
-		{"but not for ever", func(c change) { c.in.now, c.in.since, c.in.offsets, c.s.Lease.Released = 106, 102, nil, true }, "b", 106, "released"},
-		{"whose clock is off comes last", func(c change) { c.in.now, c.in.offsets["b"] = 104, -600*time.Millisecond }, "c", 105, "failover"},
-		{"and is taken where there is nobody else", func(c change) {
+		{"a leader that heard nobody's clock waits, however long", func(c change) { c.in.now, c.in.clockUnchecked = 1000, true }, "", 0, "compared its clock"},
+		{"a member whose clock the leader finds off is unfit", func(c change) { c.in.now, c.in.offsets["b"] = 104, -600*time.Millisecond }, "c", 105, "failover"},
+		{"even where there is nobody else", func(c change) {
 			c.in.now = 104
 			for _, id := range []string{"a", "b", "c"} {
 				c.in.offsets[id] = 600 * time.Millisecond
 			}
-		}, "b", 105, "failover"},
+		}, "", 0, "600 ms off the median"},
 		{"a new leader waits", func(c change) { c.in.now, c.in.since = 104, 103 }, "", 0, "giving the holder time"},
 		{"a new leader grants what was released at once", func(c change) { c.in.now, c.in.since = 102, 102; c.s.Lease.Released = true }, "b", 105, "released"},
 		{"the only one that is left has old data", func(c change) {
@@ -291,7 +290,7 @@ func TestPlanRelease(t *testing.T) {
 		s, _ := world()
 		in := releaseInput{state: s, ours: true, owner: func(chain.Slot) (string, bool) { return "bp", true }, node: healthy, now: 101, resumed: 99, gate: GateView{Given: 100}}
 		c.change(&in)
-		if got := planRelease(in); !strings.Contains(got, c.want) || (c.want == "" && got != "") {
+		if _, got := planRelease(in); !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

@@ -34,9 +34,9 @@ func (m *Manager) GiveUpLease(ctx context.Context) error {
 			return nil
 		case err != nil:
 			m.log.Warn("handoff before the stop failed", "err", err)
-			return m.Release(context.WithoutCancel(ctx), s.Lease, "the manager is stopping and there is no fit standby")
+			return m.Release(context.WithoutCancel(ctx), s.Lease, fsm.ReleaseStop, "the manager is stopping and there is no fit standby")
 		case !Sleep(ctx, HoldWait):
-			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), s.Lease, "the manager is stopping"))
+			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), s.Lease, fsm.ReleaseStop, "the manager is stopping"))
 		}
 	}
 }

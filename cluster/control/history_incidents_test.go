@@ -51,7 +51,7 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 		"deaf":      {func(_ *fsm.State, p *health.Peer) { p.Seen = timeOf(104) }, "it is reachable, but did not extend its lease beyond 00:00:52 UTC"},
 		"released": {func(s *fsm.State, _ *health.Peer) {
 			s.Lease.Released = true
-			s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: "a", Text: "epoch 3, signed up to slot 104: node not healthy: no answer"})
+			s.Lease.Cause, s.Lease.Reason = fsm.ReleaseFault, "node not healthy: no answer"
 		}, "the lease was released: node not healthy: no answer"},
 	} {
 		s, peers := world()

@@ -117,7 +117,7 @@ func TestAHolderWhoseLogStaysBehindGivesWay(t *testing.T) {
 			longest = max(longest, watched.observe(applied, known, timeOf(slot)))
 		}
 		s, _ := world()
-		reason := planRelease(releaseInput{state: s, ours: true, node: NodeView{State: "running", Healthy: true}, logLag: longest})
+		_, reason := planRelease(releaseInput{state: s, ours: true, node: NodeView{State: "running", Healthy: true}, logLag: longest})
 		if got := strings.Contains(reason, "raft log"); got != want {
 			t.Errorf("%d slots behind: got the reason %q, want a release: %v", lag, reason, want)
 		}

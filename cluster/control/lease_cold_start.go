@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"math"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -13,6 +14,39 @@ import (
 // all members have stopped, the first node to be ready may be one that stopped early. If it produced, the chain would
 // split permanently. The state records our last final block (lease_final_block.go). This file covers the few blocks
 // that no raft entry could record, because they were signed after the last extension, or before the first lease [L17].
+
+const (
+	// coldStartSlots is how long the leader waits for nodes that are starting: 20 seconds. After a power loss, one of them
+	// may have kept a block that the last holder's node lost.
+	coldStartSlots = 40
+	// untilOperator is the last slot of a wait that time does not end.
+	untilOperator = chain.Slot(math.MaxUint64)
+)
+
+// coldStartWait returns the last slot in which a fit candidate has to wait because members have been away, and the
+// reason. The reason is "" if it need not wait. No wait counts from an election.
+func coldStartWait(in leaseInput, candidate string) (until chain.Slot, reason string) {
+	s := in.state
+	r := in.peers[candidate].Report
+	silent, until := silentSigner(s, in.peers, in.now)
+	if in.now <= until && !in.takeOver { // a takeover's lease starts after this wait [S15]
+		return until, fmt.Sprintf("the cluster restarted without %s, so any lease that it may hold has to expire first, at %s",
+			silent, chain.Clock(until.UnixMilli()))
+	}
+	if in.giveUp.block != 0 {
+		return 0, ""
+	}
+	if reason := unrecordedBlocksReason(s, in.peers, r.Head.Slot); reason != "" {
+		return untilOperator, reason
+	}
+	until = max(s.Lease.Last, r.NodeSince, in.quorumSince) + coldStartSlots
+	othersProduce := len(s.Round.Schedule) > 0 && !chain.Gapless(s.Round.Schedule, s.Cluster.Ours)
+	if in.now > until || othersProduce || (in.takeOver && !s.Lease.Open()) {
+		return 0, ""
+	}
+	// After a power loss, an absent member's host may still be booting. A silent signer has been waited for already.
+	return until, newerBlocksReason(in, candidate, s.Lease.Open() && !in.takeOver && silent == "")
+}
 
 // mayLackUnrecordedBlocks reports whether a node with this head must not produce yet. If a lease was never released,
 // its holder may have signed every slot in it. Only the holder's node, or that of a member which followed the lease, can
@@ -67,23 +101,10 @@ func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Rep
 // hasHead reports whether a member's node is known to be running, with a head on our chain.
 func hasHead(s *fsm.State, p health.Peer) bool { return runsOurChain(s, p) && p.Report.Head.Num > 0 }
 
-// coldStartSlots is how long the leader waits for nodes that are starting: 20 seconds. After a power loss, one of them
-// may have kept a block that the last holder's node lost.
-const coldStartSlots = 40
-
 // newerBlocksReason returns why a candidate has to wait for the blocks of another member's node, or "".
-func newerBlocksReason(in leaseInput, candidate string) string {
+func newerBlocksReason(in leaseInput, candidate string, awaitsAbsent bool) (why string) {
 	s := in.state
-	if why := unrecordedBlocksReason(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" {
-		return why
-	}
-	if schedule := s.Round.Schedule; !in.mayWait || (len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours)) {
-		return ""
-	}
-	// After a power loss, an absent member's host may still be booting. A silent signer has been waited for already.
-	silent, _ := silentSigner(s, in.peers, in.now)
-	awaitsAbsent := s.Lease.Open() && !in.takeOver && silent == ""
-	why := ""
+	head := in.peers[candidate].Report.Head.Slot
 	for _, id := range s.MemberIDs() {
 		m := s.Members[id]
 		p := in.peers[id]
@@ -91,19 +112,32 @@ func newerBlocksReason(in leaseInput, candidate string) string {
 			continue
 		}
 		switch hasHead := hasHead(s, p); {
-		case !p.Alive:
-			if awaitsAbsent {
-				why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)
-			}
 		case hasHead && p.Report.Incarnation == m.Incarnation && followedLease(m, p, s.Lease):
 			return "" // an ordinary failover
-		case hasHead && p.Report.Head.Slot > in.peers[candidate].Report.Head.Slot:
+		case hasHead && p.Report.Head.Slot > head:
 			why = fmt.Sprintf("waiting for %s to receive the newest blocks of %s", candidate, id)
-		case !hasHead && !cannotStart(p):
+		case hasHead || stoppedBefore(s, m, p, head):
+		case !p.Alive && awaitsAbsent:
+			why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)
+		case p.Alive && !cannotStart(p):
 			why = fmt.Sprintf("waiting for the node of %s to start, because it may have newer blocks", id)
 		}
 	}
 	return why
+}
+
+// stoppedBefore reports whether a member, or its node, is known to have stopped too early to have a block after head.
+func stoppedBefore(s *fsm.State, m fsm.Member, p health.Peer, head chain.Slot) bool {
+	var stopped chain.Slot
+	switch lost := s.Incident(fsm.MemberLost, m.ID); {
+	case p.Alive:
+		stopped = p.Report.NodeSince
+	case !p.Seen.IsZero():
+		stopped = slotAt(p.Seen.Add(Fresh))
+	case lost.Kind == fsm.MemberLost && lost.Since > m.Started:
+		stopped = chain.SlotAt(lost.Since + Fresh.Milliseconds())
+	}
+	return stopped != 0 && stopped+maxHeadLead < head
 }
 
 // followedLease reports whether a member was running while the holder signed a lease's last blocks. The end of the lease

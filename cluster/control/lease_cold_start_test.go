@@ -66,7 +66,7 @@ func TestColdStartWaitsForNewerBlocks(t *testing.T) {
 			if c.state != nil {
 				c.state(s)
 			}
-			d := planLease(leaseInput{state: s, peers: peers, now: 130, at: timeOf(130), mayWait: true})
+			d := planLease(leaseInput{state: s, peers: peers, now: 130, at: timeOf(130), quorumSince: 110})
 			if (d.grant == nil) != (c.waits != "") || !strings.Contains(d.reason, c.waits) {
 				t.Errorf("granted %+v: %s", d.grant, d.reason)
 			}
@@ -102,7 +102,7 @@ func TestColdStartAfterAPowerLoss(t *testing.T) {
 				s.Members[id] = m
 			}
 			changePeer(peers, c.member, c.change)
-			got := newerBlocksReason(leaseInput{state: s, peers: peers, mayWait: true, takeOver: c.takeOver}, "c")
+			_, got := coldStartWait(leaseInput{state: s, peers: peers, now: 130, takeOver: c.takeOver}, "c")
 			if (got == "") != (c.waits == "") || !strings.Contains(got, c.waits) {
 				t.Errorf("got the reason %q, want %q", got, c.waits)
 			}
@@ -120,26 +120,76 @@ func TestANodeOnAnotherChainKnowsNothingOfOurBlocks(t *testing.T) {
 		p.Report.Chain = "0ther"
 		p.Report.Head = blockOf(130)
 	})
-	in := leaseInput{state: s, peers: peers, mayWait: true}
-	if got := newerBlocksReason(in, "c"); got != "" {
+	in := leaseInput{state: s, peers: peers, now: 130}
+	if _, got := coldStartWait(in, "c"); got != "" {
 		t.Errorf("with the holder back: got the reason %q, want none", got)
 	}
 	changePeer(peers, "b", func(p *health.Peer) { *p = health.Peer{} })
-	if got, want := newerBlocksReason(in, "c"), "b could sign until"; !strings.Contains(got, want) {
+	const want = "b could sign until"
+	if _, got := coldStartWait(in, "c"); !strings.Contains(got, want) {
 		t.Errorf("without the holder: got the reason %q, want %q", got, want)
 	}
 }
 
+// Each run has a new leader.
 func TestColdStartDoesNotWaitForever(t *testing.T) {
 	s, peers := coldStart()
 	changePeer(peers, "a", nodeIs("starting"))
 	m := newMachine(t, newGroup(s, peers), "b", incB)
-	leader := &leaseController{Manager: m.Manager}
-	for m.slot = 130; m.slot <= 130+coldStartSlots; m.slot++ {
-		m.reconcile(t, leader)
+	m.group.QuorumBegan = timeOf(110)
+	const ends = 110 + coldStartSlots + 1
+	for m.slot = 130; m.slot <= ends; m.slot++ {
+		m.reconcile(t, &leaseController{Manager: m.Manager, since: m.slot})
 		now, _ := m.group.View()
-		if granted := now.Lease.Epoch > s.Lease.Epoch; granted != (m.slot == 130+coldStartSlots) {
+		if granted := now.Lease.Epoch > s.Lease.Epoch; granted != (m.slot == ends) {
 			t.Fatalf("in slot %d the lease is %+v: %s", m.slot, now.Lease, m.LeaseReason())
 		}
 	}
+}
+
+func TestWhenTheWaitForAStartingNodeEnds(t *testing.T) {
+	nodeSince := func(id string, slot chain.Slot) func(*scene) {
+		return reports(id, func(r *health.Report) { r.NodeSince = slot })
+	}
+	rows[chain.Slot]{
+		"after a majority was back":         {unchanged, 110 + coldStartSlots},
+		"after the lease":                   {func(c *scene) { c.s.Lease.Last = 120 }, 120 + coldStartSlots},
+		"after the candidate's node was up": {nodeSince("b", 125), 125 + coldStartSlots},
+		"the other node keeps restarting":   {nodeSince("c", 129), 110 + coldStartSlots},
+		"it is over":                        {func(c *scene) { c.slot = 111 + coldStartSlots }, 0},
+	}.check(t, all(allRestarted, leaseReleased, nodeOf("c", "starting"), func(c *scene) { c.slot, c.in.quorumSince = 130, 110 }),
+		func(c *scene) chain.Slot {
+			until, _ := coldStartWait(c.input(), "b")
+			return until
+		})
+}
+
+// The manager of the holder a has crashed in slot 104, and is back. b has no node.
+func TestNobodyWaitsForAMemberThatStoppedBeforeTheLastBlocks(t *testing.T) {
+	lastHeard := func(slot chain.Slot) func(*scene) {
+		return all(dead("c"), func(c *scene) { c.peer("c", func(p *health.Peer) { p.Seen = timeOf(slot) }) })
+	}
+	recordedLost := func(slot chain.Slot) func(*scene) {
+		return all(unheard("c"), func(c *scene) {
+			c.s, _ = c.s.Apply(fsm.Entry{Index: c.s.Index + 1, Command: fsm.NoteIncident{
+				Name: fsm.MemberLost, Subject: "c", Since: slot.UnixMilli(), Text: "not heard"}})
+		})
+	}
+	startingSince := func(slot chain.Slot) func(*scene) {
+		return all(nodeOf("c", "starting"), reports("c", func(r *health.Report) { r.NodeSince = slot }))
+	}
+	rows[string]{
+		"it died long before":              {lastHeard(60), ""},
+		"it died with the holder":          {lastHeard(100), "waiting for c to start"},
+		"the log has its early death":      {recordedLost(60), ""},
+		"but it has started since":         {all(recordedLost(60), startedAt(70, "c")), "waiting for c to start"},
+		"nothing is known of it":           {unheard("c"), "waiting for c to start"},
+		"its node has long been starting":  {startingSince(60), ""},
+		"its node stopped with the holder": {startingSince(103), "the node of c"},
+		"nobody knows when it stopped":     {startingSince(0), "the node of c"},
+	}.check(t, all(atSlot(108), startedAt(50, "b", "c"), startedAt(107, "a"), headOf("a", 103), nodeOf("b", "none"),
+		record("b", func(m *fsm.Member) { m.Witness = true })), func(c *scene) string {
+		_, reason := coldStartWait(c.input(), "a")
+		return reason
+	})
 }

@@ -195,14 +195,13 @@ func (g refusingTransfer) TransferLeadership(context.Context, string) error {
 }
 
 func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
-	deaf := func(id string) func(*scene) { return reports(id, func(r *health.Report) { r.DeafAt = "x:9060" }) }
 	rows[int]{
 		"two others can lead": {unchanged, 1},
-		"one is deaf":         {deaf("c"), 0},
+		"one gets no UDP":     {reports("c", func(r *health.Report) { r.DeafAt = "x:9060" }), 1},
 		"it is stopping":      {func(c *scene) { c.stopping.Store(true) }, 0},
 	}.check(t, atSlot(101), func(c *scene) (attempts int) {
 		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
-		c.reconcile(t, &separationLeader{Manager: c.Manager, notBefore: timeOf(100)})
+		c.reconcile(t, &placementLeader{Manager: c.Manager, notBefore: timeOf(100)})
 		return attempts
 	})
 
@@ -218,23 +217,12 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		s := newScene(t)
 		atSlot(101)(s)
 		s.SetCluster(refusingTransfer{s.group, new(int), c.err})
-		err := s.ask(&separationLeader{Manager: s.Manager, notBefore: timeOf(100), attempts: c.before})
+		err := s.ask(&placementLeader{Manager: s.Manager, notBefore: timeOf(100), attempts: c.before})
 		kept := err != nil || s.logged("keeping the leadership") > 0
 		if (err != nil) != c.wantError || kept != (c.err != nil) {
 			t.Errorf("%s: got the error %v and the log %q, want an error: %t", name, err, &s.lines, c.wantError)
 		}
 	}
-
-	rows[int]{
-		"it hears the others":           {atSlot(200), 0},
-		"it is deaf while they produce": {deaf("a"), 0},
-		"and the lease is vacant":       {all(deaf("a"), leaseReleased), 1},
-		"but a relay has no lease":      {all(deaf("a"), leaseReleased, func(c *scene) { c.first.NoProducer = true }), 0},
-	}.check(t, unchanged, func(c *scene) (attempts int) {
-		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
-		c.reconcile(t, &noGossipLeader{Manager: c.Manager, since: timeOf(90)})
-		return attempts
-	})
 }
 
 // signaling has a channel that is closed at its next answer.
@@ -298,7 +286,7 @@ func TestTheEndOfALeadershipIsNoFailedTransfer(t *testing.T) {
 	c.SetCluster(refusingTransfer{c.group, new(int), context.Canceled})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	controller := &separationLeader{Manager: c.Manager, notBefore: timeOf(100), attempts: maxDelayDoublings}
+	controller := &placementLeader{Manager: c.Manager, notBefore: timeOf(100), attempts: maxDelayDoublings}
 	if _, err := controller.Reconcile(ctx, c.s); err != nil {
 		t.Errorf("got the error %v, want none", err)
 	}

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,11 +28,10 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 		return takeOverReason(takenOverPrefix)
 	case l.Fenced():
 		text = "the first lease after a recovery"
-	case l.Released && endedAtFork(in.state):
+	case l.Cause == fsm.ReleaseFork:
 		text = "the first lease after a hard fork"
 	case id != l.Holder && l.Released:
-		why := cmp.Or(leaseDetails(in.state, "lease.released", l.Epoch).Reason, "no reason is known")
-		return failoverReason(l.Holder, "the lease was released: "+why)
+		return failoverReason(l.Holder, "the lease was released"+detail(l.Reason))
 	case id != l.Holder:
 		return failoverReason(l.Holder, lostHolderReason(in))
 	case l.Released:
@@ -44,23 +42,6 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	return text, fsm.Details{}
 }
 
-// endedAtFork reports whether the holder released its lease during the last step of a hard fork, which it then passed.
-func endedAtFork(s *fsm.State) bool {
-	fork, ok := fsm.HardForkPassed(s.KnownOperations())
-	if !ok || !slices.Contains(fork.Roll.Done, s.Lease.Holder) {
-		return false
-	}
-	i := slices.IndexFunc(fork.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepFork })
-	if i < 0 {
-		return false
-	}
-	part, _ := fork.Steps[i].AssignmentOf(s.Lease.Holder)
-	return slices.ContainsFunc(s.History, func(e fsm.Event) bool {
-		isRelease := e.Kind == "lease.released" && e.Details().Epoch == s.Lease.Epoch
-		return isRelease && e.At >= fork.Steps[i].Since && e.At <= part.Ended
-	})
-}
-
 func takeOverReason(text string) (string, fsm.Details) {
 	return text, fsm.Details{Cause: fsm.CauseTakeOver, Reason: text}
 }
@@ -69,14 +50,11 @@ func failoverReason(lost, why string) (string, fsm.Details) {
 	return fsm.Failover(lost, why), fsm.Details{Cause: fsm.CauseFailover, Lost: lost, Reason: why}
 }
 
-// leaseDetails returns the details of an epoch's grant or release; zero if the history has none.
-func leaseDetails(s *fsm.State, kind string, epoch uint64) fsm.Details {
+// grantDetails returns the details of an epoch's grant; zero if the history has none.
+func grantDetails(s *fsm.State, epoch uint64) fsm.Details {
 	for _, e := range slices.Backward(s.History) {
-		if e.Kind != kind {
-			continue
-		}
-		if d := e.Details(); d.Epoch == epoch {
-			return d
+		if e.Kind == "lease.granted" && e.Details().Epoch == epoch {
+			return e.Details()
 		}
 	}
 	return fsm.Details{}
@@ -88,7 +66,6 @@ func lostHolderReason(in leaseInput) string {
 	m, known := in.state.Members[l.Holder]
 	p := in.peers[l.Holder]
 	r := p.Report
-	ahead := in.offsets[l.Holder]
 	switch {
 	case !known:
 		return "it was removed"
@@ -104,8 +81,8 @@ func lostHolderReason(in leaseInput) string {
 		return "its disk does not respond"
 	case r.LogProblem != "":
 		return "its raft log does not advance: " + r.LogProblem
-	case ahead.Abs() > maxOffset:
-		return fmt.Sprintf("its clock is %d ms off the median", ahead.Milliseconds())
+	case wrongClock(r):
+		return fmt.Sprintf("its clock is %d ms off the median", r.OffsetMs)
 	case r.Sealed != "":
 		return "its gate is sealed: " + r.Sealed
 	case r.Node != "running":

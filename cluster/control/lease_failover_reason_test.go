@@ -31,7 +31,7 @@ func TestAGrantsReasonImpliesItsDetails(t *testing.T) {
 			if r.Err != nil {
 				t.Fatalf("%s: got %v, want the grant to be accepted", name, r.Err)
 			}
-			return leaseDetails(next, "lease.granted", g.Epoch)
+			return grantDetails(next, g.Epoch)
 		}
 		if typed.Details.Cause != c.want || stored(typed).Cause != c.want || stored(plain) != stored(typed) {
 			t.Errorf("%s: %+v is stored as %+v, and without details as %+v", name, typed, stored(typed), stored(plain))
@@ -39,33 +39,16 @@ func TestAGrantsReasonImpliesItsDetails(t *testing.T) {
 	}
 }
 
-func TestAReleaseAtAHardForkIsNoFailover(t *testing.T) {
-	for name, c := range map[string]struct {
-		releasedAt int64
-		done       []string
-		want       fsm.Cause
-	}{
-		"at the block":          {releasedAt: 150, done: []string{"a", "b"}},
-		"after the hard fork":   {releasedAt: 250, done: []string{"a", "b"}, want: fsm.CauseFailover},
-		"by a node that failed": {releasedAt: 150, done: []string{"b"}, want: fsm.CauseFailover},
-	} {
-		s, peers := world()
-		holder := s.Lease.Holder
-		s, r := s.Apply(fsm.Entry{Index: s.Index + 1, Command: fsm.Release{
-			Epoch: s.Lease.Epoch, Incarnation: s.Lease.Incarnation, Signed: s.Lease.First,
-		}})
-		if r.Err != nil {
-			t.Fatal(r.Err)
-		}
-		s.History[len(s.History)-1].At = c.releasedAt
-		s.Operations = append(s.Operations, fsm.Operation{
-			ID: 50, Kind: fsm.KindUpgrade, Outcome: fsm.Done,
-			Roll:  &fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", HardFork: true}, Done: c.done},
-			Steps: []fsm.Step{{Name: fsm.StepFork, Since: 100, Assignments: []fsm.Assignment{{Member: holder, Ended: 200}}}},
-		})
-		text, got := grantReason(leaseInput{state: s, peers: peers, now: 105, at: testNow}, "b")
-		if got.Cause != c.want {
-			t.Errorf("%s: got the cause %q (%s), want %q", name, got.Cause, text, c.want)
-		}
+func TestAGrantTellsWhyTheLeaseWasReleased(t *testing.T) {
+	released := func(cause fsm.ReleaseCause, reason string) func(*scene) {
+		return all(leaseReleased, func(c *scene) { c.s.Lease.Cause, c.s.Lease.Reason = cause, reason })
 	}
+	rows[string]{
+		"at a hard fork":  {released(fsm.ReleaseFork, "block 7"), "the first lease after a hard fork."},
+		"by a fault":      {released(fsm.ReleaseFault, "tired"), "the lease was released: tired.failover"},
+		"without a cause": {leaseReleased, "the lease was released.failover"},
+	}.check(t, atSlot(110), func(c *scene) string {
+		text, details := grantReason(c.input(), "b")
+		return text + "." + string(details.Cause)
+	})
 }

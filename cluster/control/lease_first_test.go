@@ -132,7 +132,7 @@ func TestOnlyATakeoverEndsTheFirstWait(t *testing.T) {
 func TestTheLeadersYieldDoesNotUndoATakeover(t *testing.T) {
 	c := newFirstLease(t)
 	c.heads(50, "a", "b", "c")
-	yield, planned := planFirstYield(c.leaseInput(c.group.State, 0))
+	yield, planned := planFirstYield(c.leaseInput(c.group.State))
 	if _, err := c.TakeOver(t.Context(), ""); err != nil || !planned {
 		t.Fatalf("takeover: %v; a yield was planned: %t", err, planned)
 	}

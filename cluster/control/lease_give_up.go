@@ -117,9 +117,12 @@ func giveUpCandidate(in leaseInput) (id, reason string) {
 	return "", cmp.Or(UnfitReasons(list), "no candidate has the newest blocks that are left")
 }
 
-// planGiveUp returns the grant for a request that gives up blocks, or why it is refused.
-func planGiveUp(in leaseInput) leaseDecision {
+// grantByGivingUp decides on a request that gives up blocks.
+func grantByGivingUp(in leaseInput) leaseDecision {
 	s := in.state
+	if in.giveUp.block == 0 {
+		return leaseDecision{}
+	}
 	id, why := giveUpCandidate(in)
 	if id == "" {
 		return leaseDecision{reason: why}
@@ -131,16 +134,11 @@ func planGiveUp(in leaseInput) leaseDecision {
 	if atStake := blockAtStake(s, r); atStake != in.giveUp.block {
 		return leaseDecision{reason: fmt.Sprintf("%s would give up block %d, not block %d", id, atStake, in.giveUp.block)}
 	}
-	if why := unsureReason(in, id); why != "" && !in.takeOver {
-		return leaseDecision{reason: why, command: takeOverCommand}
+	d := grantTo(in, id, fmt.Sprintf("a handoff by an operator, who gave up block %d", in.giveUp.block))
+	if d.grant != nil {
+		d.grant.Rollback = discardsFinal(s, r)
 	}
-	g := newGrant(in, id)
-	g.Rollback = discardsFinal(s, r)
-	if !in.takeOver {
-		g.Reason = fmt.Sprintf("a handoff by an operator, who gave up block %d", in.giveUp.block)
-		g.Details = fsm.Details{}
-	}
-	return leaseDecision{grant: g, reason: g.Reason}
+	return d
 }
 
 // takeOverHint returns the takeover that gives up blocks if only that can end a vacancy, or "".
@@ -160,7 +158,7 @@ func (m *Manager) HandoffGivingUp(ctx context.Context, to string, block uint32, 
 	var grant *fsm.Grant
 	err := Recheck(ctx, Fresh, func() error {
 		s, _ := m.cluster.View()
-		in = m.leaseInput(s, 0)
+		in = m.leaseInput(s)
 		in.giveUp = giveUp{block: block, member: to}
 		d := planLease(in)
 		grant = d.grant

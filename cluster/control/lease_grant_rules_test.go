@@ -2,6 +2,11 @@ package control
 
 import (
 	"fmt"
+	"path"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +14,45 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
+
+// In each row, no earlier rule decides, and the named one does.
+func TestEachLeaseRuleDecidesItsCase(t *testing.T) {
+	foreign := &health.ForeignBlock{Producer: "bp", Slot: 108, Until: 130}
+	table := rows[string]{
+		"awaitConfiguration": {func(c *scene) { c.s.Cluster.Name = "" }, "no configuration"},
+		"keepHeldLease":      {atSlot(103), heldReason},
+		"respectYield":       {yieldedFrom(105), "outside of this cluster"},
+		"awaitHardFork":      {hardForkAt(109, 0), "hard fork"},
+		"distrustOwnClock":   {func(c *scene) { c.in.clockUnchecked = true }, "has not compared its clock"},
+
+		"awaitExtensionAfterElection": {func(c *scene) { c.in.since = c.slot }, "giving the holder time"},
+
+		"awaitLostLease":         {func(c *scene) { c.s.LostLeaseEnd = 120 }, "missing from the Raft log"},
+		"respectOutsideProducer": {reports("b", func(r *health.Report) { r.Foreign = foreign }), "another node produces"},
+		"awaitFirstTakeover":     {all(noLeaseYet, func(c *scene) { c.in.chainMayExist = true }), notBegunReason},
+		"awaitRecoveryFence":     {recovered, "after the recovery"},
+		"ruleOutRecovery":        {all(atSlot(400), startedAt(390, "a", "b"), unheard("c")), "may have been run"},
+		"grantByGivingUp":        {func(c *scene) { c.in.giveUp = giveUp{block: 7, member: "b"} }, "lacks none of our blocks"},
+		"grantToHandoffTarget": {all(handoffRuns, func(c *scene) {
+			c.s.Operations[0].Vacant = true
+			c.s.Operations[0].Handoff = &fsm.Handoff{To: "c", Epoch: 3}
+		}), "a handoff by an operator"},
+		"grantToBestCandidate": {unchanged, "failover"},
+	}
+	for i, rule := range leaseRules {
+		name := strings.TrimPrefix(path.Ext(runtime.FuncForPC(reflect.ValueOf(rule).Pointer()).Name()), ".")
+		row, ok := table[name]
+		if !ok {
+			t.Fatalf("the rule %s has no row", name)
+		}
+		c := newScene(t)
+		all(atSlot(110), row.change)(c)
+		first := slices.IndexFunc(leaseRules, func(r func(leaseInput) leaseDecision) bool { return r(c.input()).reason != "" })
+		if got := planLease(c.input()).reason; first != i || !strings.Contains(got, row.want) {
+			t.Errorf("%s: got %q from rule %d, want %q from rule %d", name, got, first, row.want, i)
+		}
+	}
+}
 
 func TestWhoGetsAnExpiredLease(t *testing.T) {
 	leads := func(id string) func(*scene) { return func(c *scene) { c.in.leader = id } }
@@ -120,12 +164,16 @@ func TestTheLeaderWaitsForAnExtensionInItsOwnLog(t *testing.T) {
 	})
 }
 
-func TestANewLeaseEndsTheWaitForNewerBlocks(t *testing.T) {
-	c := newScene(t)
-	controller := &leaseController{Manager: c.Manager, waitEnds: 90}
-	if c.reconcile(t, controller); controller.waitEnds != 0 {
-		t.Errorf("got a wait until slot %d, want none", controller.waitEnds)
-	}
+func TestALeaderGrantsOnlyByAClockThatItHasCompared(t *testing.T) {
+	otherVoters := func(c *scene) { c.group.OtherVoters = true }
+	rows[bool]{
+		"it hears another voter": {all(otherVoters, dead("c")), true},
+		"it hears none":          {all(otherVoters, dead("b"), dead("c")), false},
+		"there is none":          {all(dead("b"), dead("c")), true},
+	}.check(t, all(atSlot(110), leaseReleased), func(c *scene) (granted bool) {
+		c.reconcile(t, &leaseController{Manager: c.Manager})
+		return len(c.group.Log) > 0
+	})
 }
 
 func TestOnlyANewReasonForNoGrantIsLogged(t *testing.T) {
@@ -171,7 +219,7 @@ func TestWhyALeaseWasGranted(t *testing.T) {
 		"it is dead":         {dead("a"), "not heard since"},
 		"its report is old":  {func(c *scene) { c.slot += 3 }, "not heard since"},
 		"its log is stuck":   {reports("a", func(r *health.Report) { r.LogProblem = "full" }), "does not advance: full"},
-		"its clock is off":   {func(c *scene) { c.in.offsets = map[string]time.Duration{"a": time.Second} }, "1000 ms off"},
+		"its clock is off":   {reports("a", func(r *health.Report) { r.OffsetMs = 1000 }), "1000 ms off"},
 		"its gate is sealed": {reports("a", func(r *health.Report) { r.Sealed = "jump" }), "sealed: jump"},
 		"its node is unfit":  {nodeOf("a", "running"), "its node is not fit."},
 	}.check(t, atSlot(110), func(c *scene) string { return lostHolderReason(c.input()) + "." })
@@ -179,10 +227,10 @@ func TestWhyALeaseWasGranted(t *testing.T) {
 
 func TestDetailsAreThoseOfTheRightEvent(t *testing.T) {
 	c := newScene(t)
-	if err := c.Release(t.Context(), c.s.Lease, "tired"); err != nil {
+	if err := c.Release(t.Context(), c.s.Lease, fsm.ReleaseFault, "tired"); err != nil {
 		t.Fatal(err)
 	}
-	if got := leaseDetails(c.group.State, "lease.granted", 3); got != (fsm.Details{}) {
+	if got := grantDetails(c.group.State, 3); got != (fsm.Details{}) {
 		t.Errorf("got %+v for the grant, want nothing of the release", got)
 	}
 }

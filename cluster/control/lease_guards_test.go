@@ -325,7 +325,7 @@ func election(t *testing.T, lasts chain.Slot, phase int) (before, after fsm.Leas
 }
 
 // TestAnElectionMovesNothing: with a live holder, an election no longer than L less 2 slots changes nothing, not even the
-// epoch. A longer one may cost an epoch, but never moves production [L5].
+// epoch. A longer one may cost an epoch, but never moves production [L13].
 func TestAnElectionMovesNothing(t *testing.T) {
 	for lasts := range chain.Slot(8) {
 		for phase := range 12 {

@@ -1,7 +1,9 @@
 package control
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -30,9 +32,11 @@ func TestPlanLeaderPlacement(t *testing.T) {
 		{name: "a stalled one", report: func(p *health.Peer) { p.Report.Stalled = true }},
 		{name: "one that stops", report: func(p *health.Peer) { p.Report.Leaving = true }},
 		{name: "one with a wrong clock", report: func(p *health.Peer) { p.Report.OffsetMs = -501 }},
+		{name: "one with fewer links", report: func(p *health.Peer) { p.Report.Links = []string{"b"} }, to: "c", ok: true},
 		{name: "five can do without it", five: true, report: func(p *health.Peer) { p.Alive = false }, to: "c", ok: true},
 	} {
 		s, peers := world()
+		changePeer(peers, "a", func(p *health.Peer) { p.Report.Links = []string{"a", "c"} })
 		if c.five {
 			s.Members["d"], s.Members["e"], peers["d"], peers["e"] = s.Members["c"], s.Members["c"], peers["c"], peers["c"]
 		}
@@ -43,7 +47,11 @@ func TestPlanLeaderPlacement(t *testing.T) {
 			c.report(&b)
 			peers["b"] = b
 		}
-		if to, ok := planLeaderPlacement(s, peers, "a", testNow); to != c.to || ok != c.ok {
+		to, ok := "", shouldSeparate(s, peers, "a", testNow)
+		if ok {
+			to, ok = planLeaderPlacement(s, peers, "a", 2, testNow)
+		}
+		if to != c.to || ok != c.ok {
 			t.Errorf("%s: got %q, %v; want %q, %v", c.name, to, ok, c.to, c.ok)
 		}
 	}
@@ -70,7 +78,7 @@ func TestAHolderPassesTheLeadershipOn(t *testing.T) {
 		m := newMachine(t, g, row.id, s.Members[row.id].Incarnation)
 		var got []chain.Slot
 		m.SetCluster(transferring{g, func() { got = append(got, m.slot) }})
-		c := &separationLeader{Manager: m.Manager}
+		c := &placementLeader{Manager: m.Manager}
 		for m.slot = 103; m.slot < 130; m.slot++ {
 			g.Report(func(_ string, p *health.Peer) { p.Seen = m.now() })
 			if m.slot%2 == 0 { // in the other slots the lease has no room
@@ -82,4 +90,55 @@ func TestAHolderPassesTheLeadershipOn(t *testing.T) {
 			t.Errorf("%s transfers in slots %v, want %v", row.name, got, row.want)
 		}
 	}
+}
+
+func TestAReportListsTheLinks(t *testing.T) {
+	c := newScene(t)
+	for _, id := range []string{"a", "c"} {
+		c.peer(id, func(p *health.Peer) { p.Linked = true })
+	}
+	if got, want := c.report(c.s).Links, []string{"a", "c"}; !slices.Equal(got, want) {
+		t.Errorf("got the links %v, want %v", got, want)
+	}
+}
+
+// targeted is a group that records who is offered the leadership.
+type targeted struct {
+	*group
+	offered *string
+}
+
+func (g targeted) TransferLeadership(_ context.Context, to string) error {
+	*g.offered = cmp.Or(to, "any")
+	return nil
+}
+
+// The leader a has no link with b, and c holds the lease.
+func TestALeaderMakesWayForABetterLinkedVoter(t *testing.T) {
+	links := func(id string, members ...string) func(*scene) {
+		return reports(id, func(r *health.Report) { r.Links = members })
+	}
+	onlyItself := all(links("a", "a"), links("c", "b", "c"), func(c *scene) { c.s.Lease.Holder = "a" })
+	base := all(links("a", "a", "c"), links("b", "b", "c"), links("c", "a", "b", "c"), func(c *scene) { c.s.Lease.Holder = "c" })
+	rows[string]{
+		"the third has both links":    {unchanged, "to c after 3.5s"},
+		"b is dead":                   {all(dead("b"), links("c", "a", "c")), ""},
+		"c has died with its links":   {dead("c"), ""},
+		"c does not report its links": {links("c"), ""},
+		"only a reaches the holder":   {onlyItself, ""},
+		"that holder has released":    {all(onlyItself, leaseReleased), "to any after 3.5s"},
+		"the clock of c is off":       {reports("c", func(r *health.Report) { r.OffsetMs = 900 }), ""},
+	}.check(t, base, func(c *scene) string {
+		var offered string
+		c.SetCluster(targeted{c.group, &offered})
+		controller := &placementLeader{Manager: c.Manager}
+		for slot := chain.Slot(110); slot < 130; slot++ {
+			atSlot(slot)(c)
+			c.s.Lease.Last = slot + 2
+			if c.reconcile(t, controller); offered != "" {
+				return fmt.Sprint("to ", offered, " after ", timeOf(slot).Sub(timeOf(110)))
+			}
+		}
+		return ""
+	})
 }

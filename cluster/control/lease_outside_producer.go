@@ -159,7 +159,7 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	if i := slices.IndexFunc(s.Past, func(l fsm.Lease) bool { return l.First > slot }); i >= 0 {
 		next = s.Past[i]
 	}
-	confirmed := leaseDetails(s, "lease.granted", next.Epoch).Cause == fsm.CauseTakeOver
+	confirmed := grantDetails(s, next.Epoch).Cause == fsm.CauseTakeOver
 	return next.First > slot+roundSlots(s.Round.Schedule) || confirmed
 }
 
@@ -183,12 +183,15 @@ func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string
 	defer cancel()
 	for {
 		s, _ := m.cluster.View()
-		in := m.leaseInput(s, 0)
+		in := m.leaseInput(s)
 		f, seen := foreignBlock(s, in.peers, in.now)
 		if !seen || f.Slot+nextBlockSlots < in.now {
 			in.takeOver = true
 			in.giveUp = giveUp{block: block}
 			d := planLease(in)
+			if d.until != 0 && d.until != untilOperator && Sleep(wait, reportPollInterval) {
+				continue
+			}
 			if d.grant == nil && (s.Yielded == nil || d.cause != LeaseHeld) {
 				return 0, refuseTakeOver(d.reason, takeOverHint(in))
 			}

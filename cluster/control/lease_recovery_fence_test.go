@@ -92,7 +92,7 @@ func TestBlocksOfAnotherChainAreNotTheOldGroups(t *testing.T) {
 	m.NoteChainBlock(blockOf(102), "bp")
 	for chainID, want := range map[string]bool{s.Cluster.ChainID: true, defaultChain: false} {
 		m.node.Info.ChainID = chainID
-		if got := m.oldGroupResumed(m.leaseInput(s, 0)); got != want {
+		if got := m.oldGroupResumed(m.leaseInput(s)); got != want {
 			t.Errorf("on the chain %s: got %t, want %t", chainID, got, want)
 		}
 	}

@@ -50,7 +50,8 @@ func TestReasonsToRelease(t *testing.T) {
 			func(*scene) { in.successorHasAllAccounts = true }), "9 slots of ours"},
 	}.check(t, base, func(c *scene) string {
 		in.state, in.node, in.now, in.at = c.s, c.node.Info, c.slot, c.now()
-		return planRelease(in)
+		_, reason := planRelease(in)
+		return reason
 	})
 }
 
@@ -98,7 +99,7 @@ func TestARepeatedReleaseIsLoggedOnceAndReportsItsError(t *testing.T) {
 	c := newScene(t)
 	c.group.Before = func(fsm.Command) error { return errLost }
 	for range 2 {
-		if err := c.Release(t.Context(), c.s.Lease, "tired"); err == nil {
+		if err := c.Release(t.Context(), c.s.Lease, fsm.ReleaseFault, "tired"); err == nil {
 			t.Error("got no error for a release without an answer, want one")
 		}
 	}

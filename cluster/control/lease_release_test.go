@@ -3,7 +3,6 @@ package control
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -44,21 +43,83 @@ func TestAnEarlyRelease(t *testing.T) {
 		}
 		c.change(&in)
 		in.now = slotAt(in.at)
-		if got := planRelease(in); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if _, got := planRelease(in); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
 }
 
-func TestASharedFaultDoesNotKeepTheLeaseMoving(t *testing.T) {
-	s, peers := world()
-	released := func(id string, ago time.Duration) bool {
-		s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: id, At: testNow.Add(-ago).UnixMilli()})
-		return hasFreshSuccessor(s, successors(s, peers, testNow), testNow)
+// releasedIn makes a member's last lease one that ended in a slot.
+func releasedIn(id string, slot chain.Slot, cause fsm.ReleaseCause) func(*scene) {
+	return func(c *scene) {
+		c.s.Past = append(c.s.Past, fsm.Lease{Holder: id, Last: slot, Released: true, Cause: cause})
 	}
-	if !released("b", time.Minute) || !released("c", 2*time.Second) || released("b", time.Second) {
-		t.Errorf("after %+v", s.History)
+}
+
+func TestWhenASuccessorJustifiesAnEarlyRelease(t *testing.T) {
+	notFinalized := record("c", func(m *fsm.Member) { m.EntryVersion = fsm.Floor })
+	rows[bool]{
+		"it has never held the lease":     {unchanged, true},
+		"it has just released it":         {releasedIn("c", 198, fsm.ReleaseFault), false},
+		"and has restarted its node":      {all(releasedIn("c", 198, fsm.ReleaseFault), reports("c", func(r *health.Report) { r.NodeSince = 199 })), true},
+		"it did so a while ago":           {releasedIn("c", 170, fsm.ReleaseFault), true},
+		"it has just transferred it":      {releasedIn("c", 198, ""), true},
+		"the log cannot say which it did": {all(releasedIn("c", 198, ""), notFinalized), false},
+	}.check(t, all(atSlot(200), releasedIn("b", 196, fsm.ReleaseFault)), func(c *scene) bool {
+		in := releaseInput{state: c.s, now: c.slot, at: c.now()}
+		in.noteSuccessors([]string{"b", "c"}, c.peers)
+		return in.hasSuccessor
+	})
+}
+
+// The holder a has signed nothing since its lease began in slot 200, and neither did b and c before.
+func TestAFailureThatAllShareLeavesTheLeaseWhereItIs(t *testing.T) {
+	base := func(c *scene) {
+		all(atSlot(210), releasedIn("b", 194, fsm.ReleaseNoBlock), releasedIn("c", 199, fsm.ReleaseNoBlock))(c)
+		c.s.Lease.First = 200
 	}
+	rows[fsm.ReleaseCause]{
+		"all fail alike":             {unchanged, ""},
+		"there is no successor":      {all(dead("b"), dead("c")), ""},
+		"it is time to try again":    {atSlot(200 + sharedFailureSlots), fsm.ReleaseNoBlock},
+		"but not between windows":    {all(atSlot(200+sharedFailureSlots+10), amongOthers), ""},
+		"one failed long ago":        {releasedIn("b", 80, fsm.ReleaseNoBlock), fsm.ReleaseNoBlock},
+		"one failed in another way":  {releasedIn("b", 196, fsm.ReleaseNoSignature), fsm.ReleaseNoBlock},
+		"one has restarted its node": {reports("b", func(r *health.Report) { r.NodeSince = 205 }), fsm.ReleaseNoBlock},
+		"here the signer fails":      {func(c *scene) { c.gate.view.SignerFailed = 209 }, fsm.ReleaseNoSignature},
+		"the holder did sign":        {func(c *scene) { c.gate.view.Given = 203 }, fsm.ReleaseFault},
+	}.check(t, base, func(c *scene) fsm.ReleaseCause {
+		in := releaseInput{
+			state: c.s, ours: true, gate: c.gate.view, node: NodeView{State: "running", Healthy: true}, resumed: 200,
+			now: c.slot, at: c.now(), owner: func(slot chain.Slot) (string, bool) {
+				return c.s.Round.Schedule[slot.Owner(len(c.s.Round.Schedule))], true
+			},
+		}
+		in.noteSuccessors(successors(c.s, c.peers, c.now()), c.peers)
+		cause, _ := planRelease(in)
+		return cause
+	})
+}
+
+func TestTheLogHasTheFirstCauseOfARelease(t *testing.T) {
+	lostOnce := func(c *scene) {
+		c.group.Before = func(fsm.Command) error { return errLost }
+		if err := c.Release(t.Context(), c.s.Lease, fsm.ReleaseFork, "the first"); err == nil {
+			t.Error("got no error for a lost proposal")
+		}
+		c.group.Before = nil
+	}
+	rows[string]{
+		"one attempt":             {unchanged, "fault: the last."},
+		"an earlier one was lost": {lostOnce, "fork: the first."},
+		"the manager is stopping": {func(c *scene) { c.stopping.Store(true) }, "stop: the last."},
+		"a member cannot read it": {record("c", func(m *fsm.Member) { m.EntryVersion = fsm.Floor }), ": ."},
+	}.check(t, unchanged, func(c *scene) string {
+		if err := c.Release(t.Context(), c.s.Lease, fsm.ReleaseFault, "the last"); err != nil || c.group.State.Lease.Open() {
+			t.Errorf("got the error %v and the lease %+v, want a release", err, c.group.State.Lease)
+		}
+		return string(c.group.State.Lease.Cause) + ": " + c.group.State.Lease.Reason + "."
+	})
 }
 
 // nodeos cannot sign while the log stalls, and is given time afterwards.
@@ -96,7 +157,7 @@ func TestTheSearchForUnsignedSlotsDoesNotGrowWithUptime(t *testing.T) {
 				count++
 				return "x", true
 			}
-			if reason := planRelease(in); reason != "" {
+			if _, reason := planRelease(in); reason != "" {
 				t.Errorf("%s: got a release because %q, want none", name, reason)
 			}
 			return count

@@ -32,18 +32,22 @@ func TestWhenTheLastHolderMayHaveMoreBlocks(t *testing.T) {
 
 func TestWhoseBlocksACandidateWaitsFor(t *testing.T) {
 	rows[string]{
-		"nobody's":                         {unchanged, ""},
-		"a node that is starting":          {nodeOf("c", "starting"), "the node of c"},
-		"although its manager ran through": {all(nodeOf("c", "starting"), startedAt(50, "c")), "the node of c"},
-		"not a witness":                    {all(nodeOf("c", "none"), record("c", func(m *fsm.Member) { m.Witness = true })), ""},
-		"not a forked node":                {onFork("c"), ""},
-		"not a node that fails":            {all(nodeOf("c", "failed"), headOf("c", 103)), ""},
-		"a node that has restarted":        {all(startedAt(50, "c"), replacedProcess("c"), headOf("c", 103)), "blocks of c"},
-		"before the very first lease":      {all(noLeaseYet, startedAt(0, "a"), headOf("c", 103)), "blocks of c"},
+		"nobody's":                          {unchanged, ""},
+		"a node that is starting":           {nodeOf("c", "starting"), "the node of c"},
+		"although its manager ran through":  {all(nodeOf("c", "starting"), startedAt(50, "c")), "the node of c"},
+		"not a witness":                     {all(nodeOf("c", "none"), record("c", func(m *fsm.Member) { m.Witness = true })), ""},
+		"not a forked node":                 {onFork("c"), ""},
+		"not a node that fails":             {all(nodeOf("c", "failed"), headOf("c", 103)), ""},
+		"a node that has restarted":         {all(startedAt(50, "c"), replacedProcess("c"), headOf("c", 103)), "blocks of c"},
+		"before the very first lease":       {all(noLeaseYet, startedAt(0, "a"), headOf("c", 103)), "blocks of c"},
+		"not in a takeover after a release": {all(nodeOf("c", "starting"), takingOver), ""},
+		"in a takeover after a power loss": {
+			all(nodeOf("c", "starting"), takingOver, func(c *scene) { c.s.Lease.Released = false }), "the node of c"},
 		"a dead holder, even in a takeover": {
 			all(dead("a"), takingOver, func(c *scene) { c.s.Lease.Released = false }), "start a, or"},
-	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.in.mayWait = true }), func(c *scene) string {
-		return newerBlocksReason(c.input(), "b")
+	}.check(t, all(allRestarted, leaseReleased, func(c *scene) { c.slot, c.in.quorumSince = 130, 110 }), func(c *scene) string {
+		_, reason := coldStartWait(c.input(), "b")
+		return reason
 	})
 }
 

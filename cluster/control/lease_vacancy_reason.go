@@ -17,7 +17,7 @@ const (
 // ExplainVacancy returns what keeps the leader from granting the lease, judging by the reports; "" if nothing does.
 // command is how an operator can end the wait, if there is a way.
 func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (reason, command string, cause LeaseCause) {
-	in := leaseInput{state: s, peers: peers, now: slotAt(at), at: at, mayWait: true}
+	in := leaseInput{state: s, peers: peers, now: slotAt(at), at: at, quorumSince: slotAt(at)}
 	if alive := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !peers[id].Alive }); len(alive) == 2 {
 		in.skew = (peers[alive[0]].Offset() - peers[alive[1]].Offset()).Abs()
 	}

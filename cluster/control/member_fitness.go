@@ -119,20 +119,17 @@ func hasBackupTask(s *fsm.State, id string) bool {
 	})
 }
 
-// releasedEpoch returns the newest epoch that a member released or transferred in the last minute. It returns 0 unless
+// recentSlots is how long a member's release counts against it: one minute.
+const recentSlots = 120
+
+// releasedEpoch returns a member's last epoch if it released or transferred that in the last minute. It returns 0 unless
 // the lease is currently released.
 func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
-	const recentSlots = 120 // one minute
-	if !s.Lease.Released {
+	l := s.LastLeaseOf(id)
+	if !s.Lease.Released || !l.Released || l.Last+recentSlots < slotAt(now) {
 		return 0
 	}
-	newest := uint64(0)
-	for _, l := range append(slices.Clone(s.Past), s.Lease) {
-		if l.Holder == id && l.Released && l.Last+recentSlots >= chain.SlotAt(now.UnixMilli()) {
-			newest = l.Epoch
-		}
-	}
-	return newest
+	return l.Epoch
 }
 
 // BestHead returns the newest head among the live members whose nodes are running and not forked. A node behind it must
@@ -253,7 +250,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return cmp.Or(r.Reason, "its node is not fit")
 	case m.Relay:
 		return r.Unserved
-	case abs(r.OffsetMs) > maxOffset.Milliseconds():
+	case wrongClock(r):
 		return fmt.Sprintf("its clock is %d ms off the median", r.OffsetMs)
 	case r.Head.Slot+maxHeadLag < best:
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
@@ -271,32 +268,8 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 // release travels at once, but a report may wait for the next heartbeat. Until then, the member looks fit, and would
 // get and release the lease as fast as raft commits.
 func predatesRelease(s *fsm.State, id string, r health.Report) bool {
-	if !s.Lease.Released {
-		return false
-	}
-	for _, l := range slices.Backward(append(slices.Clone(s.Past), s.Lease)) {
-		if l.Holder != id {
-			continue
-		}
-		if !l.Released || l.Incarnation != r.Incarnation {
-			return false
-		}
-		releasedAtOnce := l.Last < l.First // so no report has named its epoch
-		// A live member's report is only seconds old. One that seems older comes from a clock that was set back.
-		lead := time.Duration(lastReleaseAt(s, id)-r.At) * time.Millisecond
-		return r.Epoch == l.Epoch || (releasedAtOnce && lead >= 0 && lead <= successorCooldown)
-	}
-	return false
-}
-
-// lastReleaseAt returns when a member last released the lease, in Unix milliseconds by its own clock; 0 if unknown.
-func lastReleaseAt(s *fsm.State, id string) int64 {
-	for _, e := range slices.Backward(s.History) {
-		if e.Kind == "lease.released" && e.Subject == id {
-			return e.At
-		}
-	}
-	return 0
+	l := s.LastLeaseOf(id)
+	return s.Lease.Released && l.Released && l.Incarnation == r.Incarnation && r.NextEpoch != 0 && r.NextEpoch <= l.Epoch
 }
 
 // lastSignedSlot returns a lower bound for our last signed slot, from our finished windows and the last handoff.
@@ -320,5 +293,7 @@ func CompareBool(a, b bool) int {
 	}
 	return -1
 }
+
+func wrongClock(r health.Report) bool { return abs(r.OffsetMs) > maxOffset.Milliseconds() }
 
 func abs(v int64) int64 { return max(v, -v) }

@@ -124,9 +124,9 @@ func TestAStoppingHolderHandsOverInMaintenance(t *testing.T) {
 	}
 }
 
-// The holder's handoff may have failed, or it may be of a version that only releases the lease in maintenance.
+// The holder's handoff may have failed.
 func TestALeaseThatACleanStopReleasedMovesInMaintenance(t *testing.T) {
-	leaving := reports("a", func(r *health.Report) { r.Leaving = true })
+	leaving := func(c *scene) { c.s.Lease.Cause = fsm.ReleaseStop }
 	excluded := func(id string) func(*scene) { return record(id, func(m *fsm.Member) { m.Maintenance = true }) }
 	base := all(atSlot(110), nodeOf("a", "stopped"), func(c *scene) { c.s.Cluster.Maintenance = true })
 	rows[string]{
@@ -135,8 +135,8 @@ func TestALeaseThatACleanStopReleasedMovesInMaintenance(t *testing.T) {
 		"a standby is in maintenance": {all(leaseReleased, leaving, excluded("b")), "grant to c"},
 		"both are":                    {all(leaseReleased, leaving, excluded("b"), excluded("c")), "no fit candidate"},
 		"only its node has failed":    {leaseReleased, "the cluster is in maintenance"},
-		"it has released nothing":     {all(leaving, dead("a")), "the cluster is in maintenance"},
-		"a later process stops":       {all(leaseReleased, leaving, replacedProcess("a")), "the cluster is in maintenance"},
+		"it has released nothing":     {dead("a"), "the cluster is in maintenance"},
+		"it stops after a fault":      {all(leaseReleased, reports("a", func(r *health.Report) { r.Leaving = true })), "the cluster is in maintenance"},
 	}.check(t, base, leaseOutcome)
 }
 

@@ -57,7 +57,25 @@ func differsMaterially(a, b health.Report) bool {
 	case a.Sealed != b.Sealed, a.Withheld != b.Withheld, a.Doubled != b.Doubled, (a.Foreign == nil) != (b.Foreign == nil):
 		return true // who signs
 	}
-	return a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Service != b.Service || a.Epoch != b.Epoch
+	return a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Service != b.Service || a.NextEpoch != b.NextEpoch ||
+		a.Epoch != b.Epoch
+}
+
+// nodePhase is a period in which the node runs and has a head, or does not.
+type nodePhase struct {
+	up    bool
+	since chain.Slot
+}
+
+// nodeSince returns health.Report.NodeSince.
+func (m *Manager) nodeSince(n NodeView) chain.Slot {
+	up := n.State == "running" && n.Head.Num > 0
+	phase := m.nodePhase.Load()
+	if phase == nil || phase.up != up {
+		phase = &nodePhase{up: up, since: m.slotNow()}
+		m.nodePhase.Store(phase)
+	}
+	return phase.since
 }
 
 func (m *Manager) report(s *fsm.State) health.Report {
@@ -65,6 +83,8 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	ahead, _, _ := m.clocks.status(m.now())
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
+	peers := m.cluster.Peers()
+	r.Links = slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !peers[id].Linked })
 	r.Tells, r.Told = m.notifications()
 	r.Timeline = m.voteState.timeline.Load()
 	if m.heartbeat != nil {
@@ -118,6 +138,8 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Epoch = s.Lease.Epoch
 		r.LeaseEnd = s.Lease.Last
 	}
+	r.NextEpoch = g.Closed + 1
+	r.NodeSince = m.nodeSince(n)
 	r.Signing = n.Signing
 	r.Admission = n.Admission
 	r.Forked = m.forked(s, n)

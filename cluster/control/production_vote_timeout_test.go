@@ -166,24 +166,24 @@ func TestHolderKeepsProducing(t *testing.T) {
 func TestReleaseKnowsThePause(t *testing.T) {
 	s, _ := world()
 	s.Round.Schedule = []string{"bp"}
-	in := releaseInput{state: s, ours: true, owner: func(chain.Slot) (string, bool) { return "bp", true }, now: 130, resumed: 100, node: NodeView{State: "running", Healthy: true}}
-	if got := planRelease(in); !strings.HasSuffix(got, "slots of ours went by unsigned") {
+	in := releaseInput{state: s, ours: true, owner: func(chain.Slot) (string, bool) { return "bp", true }, now: 170, resumed: 100, node: NodeView{State: "running", Healthy: true}}
+	if _, got := planRelease(in); !strings.HasSuffix(got, "slots of ours went by unsigned") {
 		t.Errorf("got reason %q, want one that ends with the slots that went by unsigned", got)
 	}
-	in.node.Refused = Refusal{Reason: "max-reversible-blocks 3600 reached", At: time.UnixMilli(chain.Slot(129).UnixMilli())}
-	if got := planRelease(in); !strings.HasSuffix(got, "unsigned: nodeos says: max-reversible-blocks 3600 reached") {
+	in.node.Refused = Refusal{Reason: "max-reversible-blocks 3600 reached", At: time.UnixMilli(chain.Slot(169).UnixMilli())}
+	if _, got := planRelease(in); !strings.HasSuffix(got, "unsigned: nodeos says: max-reversible-blocks 3600 reached") {
 		t.Errorf("got reason %q, want one that ends with nodeos' refusal %q", got, in.node.Refused.Reason)
 	}
 	in.node.Refused.At = time.UnixMilli(chain.Slot(100).UnixMilli())
-	if got := planRelease(in); strings.Contains(got, "nodeos says") {
+	if _, got := planRelease(in); strings.Contains(got, "nodeos says") {
 		t.Errorf("an old reason was told: %q", got)
 	}
 	in.pauseReason = "no recent votes received from others"
-	if got := planRelease(in); got != "" {
+	if _, got := planRelease(in); got != "" {
 		t.Errorf("the lease would go in circles: %q", got)
 	}
 	in.finalizingMember = "b"
-	if got := planRelease(in); got != "nodeos does not produce: no recent votes received from others, while b sees blocks become final" {
+	if _, got := planRelease(in); got != "nodeos does not produce: no recent votes received from others, while b sees blocks become final" {
 		t.Errorf("got reason %q, want that nodeos lacks the others' votes while b sees blocks become final", got)
 	}
 }

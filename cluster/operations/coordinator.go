@@ -24,7 +24,7 @@ type Lease interface {
 	// Holds reports whether this process has the lease.
 	Holds(l fsm.Lease) bool
 	// Release closes the gate for the lease's epoch and releases the lease.
-	Release(ctx context.Context, l fsm.Lease, reason string) error
+	Release(ctx context.Context, l fsm.Lease, cause fsm.ReleaseCause, reason string) error
 	// SetNodeBusy records whether an operation has stopped the node or is starting it. A busy member cannot get the
 	// lease.
 	SetNodeBusy(busy bool)

@@ -111,7 +111,7 @@ func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 		return
 	}
 	c.lease.SetNodeBusy(true)
-	if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("%s %d stops the only node", o.Kind, o.ID)); err != nil {
+	if err := c.lease.Release(ctx, s.Lease, fsm.ReleaseStop, fmt.Sprintf("%s %d stops the only node", o.Kind, o.ID)); err != nil {
 		j.report(0, "cannot release the lease yet: "+err.Error())
 	}
 }

@@ -165,7 +165,7 @@ func (c *rollingMember) standAside(ctx context.Context, s *fsm.State, fork fsm.O
 	u := fork.Roll.Upgrade
 	node := c.node.View()
 	if node.Head.Num >= u.AtBlock && c.lease.Holds(s.Lease) {
-		return armPollInterval, c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", u.AtBlock))
+		return armPollInterval, c.lease.Release(ctx, s.Lease, fsm.ReleaseFork, fmt.Sprintf("the hard fork at block %d", u.AtBlock))
 	}
 	current := armedRun{operation: fork.ID, run: node.Run, resumes: c.lease.ResumeCount()}
 	if current == c.armedAside || node.State != "running" || node.Head.Num >= u.AtBlock {

@@ -392,7 +392,7 @@ func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 // this member may still be granted the lease after that block.
 func (c *rollingMember) releaseLeaseAtFork(ctx context.Context, j *stepRun) {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
-		if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {
+		if err := c.lease.Release(ctx, s.Lease, fsm.ReleaseFork, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {
 			j.report(10, "cannot release the lease yet: "+err.Error())
 		}
 	}

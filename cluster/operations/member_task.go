@@ -322,7 +322,7 @@ func (c *taskMember) restorePreviousData(keep context.Context, j *stepRun, t Bac
 	j.report(0, "its node returns to its previous data")
 	s, _ := c.cluster.View()
 	if c.lease.Holds(s.Lease) {
-		if err := c.lease.Release(keep, s.Lease, "a restore failed, and its node returns to its previous data"); err != nil {
+		if err := c.lease.Release(keep, s.Lease, fsm.ReleaseFault, "a restore failed, and its node returns to its previous data"); err != nil {
 			c.log.Warn("releasing the lease failed; the gate is closed", logkey.Err, err)
 		}
 	}

@@ -258,7 +258,7 @@ func (c *snapshotRestores) beginReplace() error {
 // may receive no blocks. The usual rules decide when it is fit for the lease.
 func (c *snapshotRestores) replace(ctx, limitCtx context.Context, t BackupTask) error {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
-		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority
+		_ = c.lease.Release(ctx, s.Lease, fsm.ReleaseFault, "its node is being restored") // closes the gate, even without a majority
 	}
 	t.ReplaceHistory = t.ReplaceHistory || c.cluster.Peers()[c.id].Report.Forked
 	err := limitCtx.Err()

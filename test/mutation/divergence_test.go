@@ -27,7 +27,7 @@ var _ = register(mutant{
 	world: "the only copy of a history is overwritten",
 }, mutant{
 	name: "leader: grants beside a lease that its log lacks", guard: lostLeases,
-	file: "cluster/control/lease.go", edits: []string{`lostLeaseReason(s, in.peers, in.now); wait != ""`, `""; false`},
+	file: "cluster/control/lease.go", edits: []string{"\tawaitLostLease,\n", ""},
 	pkg: "cluster/control", by: []string{"TestNoTakeoverOverlapsALostLease"},
 	world: "a takeover signs the slots that another member still signs",
 })

@@ -5,7 +5,7 @@ const (
 	slotBySlot   = "one slot at a time [L11]"
 	ownReserve   = "the reserve [L12]"
 	answers      = "only a committed answer extends the applied lease [S16]"
-	ownLog       = "a holder whose log stays behind gives way [L19]"
+	ownLog       = "a holder whose log stays behind gives way [L16]"
 	detector     = "the missing extension is the failure detector [L13]"
 	rolesApart   = "the leader is not the holder [L14]"
 	earlyRelease = "a holder that cannot sign releases at once [L16]"

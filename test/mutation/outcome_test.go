@@ -22,7 +22,7 @@ var _ = register(
 	inControl(byOutcome, "holder: believes one standby", "lease_lost_blocks.go",
 		"len(missing) < 2 &&", "len(missing) < 1 &&", "TestPlanUndelivered", "a standby that gets no blocks takes over"),
 	caughtIn("test/sim", "TestAHolderGivesWayWithinItsWindow", byOutcome, "holder: does not act on the outcome",
-		"cluster/control/lease_release.go", "return in.lossReason", `return ""`, "its blocks reach nobody, and it keeps the lease"),
+		"cluster/control/lease_release.go", "return fsm.ReleaseFault, in.lossReason", `return "", ""`, "its blocks reach nobody, and it keeps the lease"),
 	inControl(byOutcome, "member: takes a minority's fork for the chain", "chain_isolation.go",
 		" && 3*found.Absent <= len(n.Schedule)", "", "TestPlanIsolation", "status says ok on a fork of two producers"),
 	inControl(keepsFinal, "leader: grants to a node behind the final block", "lease_final_block.go",

@@ -10,7 +10,7 @@ const (
 var _ = register(
 	mutant{
 		name: "leader: grants while another node produces", guard: outsideWait, file: "cluster/control/lease.go",
-		edits: []string{`other != "" && !in.takeOver {`, `other != "" && false {`},
+		edits: []string{"\trespectOutsideProducer,\n", ""},
 		pkg:   "cluster/control", by: []string{"TestNobodyIsGrantedWhatAnotherNodeSigns", "TestHandoffWithoutAHolder"},
 		world: "a cluster that is started beside the old producer signs the same slots",
 	},

@@ -36,7 +36,7 @@ type manager struct {`,
 	},
 	mutant{
 		name: "regression: the leader stays the holder", guard: plantedRegression,
-		file: "cluster/control/controller_manager.go", edits: []string{"start(&separationLeader{Manager: m})", ""},
+		file: "cluster/control/controller_manager.go", edits: []string{"start(&placementLeader{Manager: m})", ""},
 		pkg: "test/sim", by: []string{"TestWhatAFaultCosts"},
 		world: "the death of a holder needs an election, and costs 3 or 4 slots [L14]",
 	},

@@ -21,7 +21,7 @@ const (
 	packetTrust  = "packet trust of the slot line [S5]"
 	lastBlock    = "wait for the source's last block [L2]"
 	pausedAlways = "pause without a lease [L1]"
-	leaderGrace  = "the leader's grace [L5]"
+	leaderGrace  = "the leader's grace [L13]"
 	reachBound   = "the bound on extensions [L6]"
 	oneGroup     = "one group"
 	lostLog      = "no vote without the log"

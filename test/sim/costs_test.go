@@ -213,7 +213,7 @@ func TestWhatAKillCostsAmongProducers(t *testing.T) {
 	}
 }
 
-// The holder signs on by the leader's answers, and gives way if its own log stays behind [L19].
+// The holder signs on by the leader's answers, and gives way if its own log stays behind [L16].
 func TestWhatAHungDiskCosts(t *testing.T) {
 	t.Attr("ci", "core")
 	near := apart(40 * time.Millisecond)

@@ -26,7 +26,7 @@ import (
 
 // TestANewLeaderHasAppliedAll: entries committed under the previous leader are applied before the new leader's work begins, although the
 // followers never learned that they were committed: the old leader is cut off at that very moment. Without the barrier the new one would
-// decide by a lease that lacks the last extensions [L5].
+// decide by a lease that lacks the last extensions [L13].
 func TestANewLeaderHasAppliedAll(t *testing.T) {
 	for seed := range uint64(8) {
 		var verdict error

@@ -47,7 +47,7 @@ type Group struct {
 	Reports     map[string]health.Peer
 	DiskStalled bool
 	QuorumBegan time.Time // the result of QuorumSince
-	Followers   []string  // the members that have accepted an entry from the current leader
+	OtherVoters bool      // the result of HasOtherVoters
 	// Before is called before each proposal is applied. If it fails, the proposer gets the error and nothing is
 	// applied.
 	Before     func(fsm.Command) error
@@ -125,8 +125,8 @@ func (g *Group) AnsweredLease() (fsm.Lease, <-chan struct{}) {
 // QuorumSince implements control.Cluster.
 func (g *Group) QuorumSince() time.Time { return g.QuorumBegan }
 
-// FollowedBy implements control.Cluster.
-func (g *Group) FollowedBy(member string) bool { return slices.Contains(g.Followers, member) }
+// HasOtherVoters implements control.Cluster.
+func (g *Group) HasOtherVoters() bool { return g.OtherVoters }
 
 // Set changes the state directly, to set up a test.
 func (g *Group) Set(f func(*fsm.State)) {
