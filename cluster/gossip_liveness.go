@@ -27,14 +27,13 @@ func copyLiveness(to, from *health.Report) {
 	to.Epoch = from.Epoch
 	to.LeaseEnd = from.LeaseEnd
 	to.NextEpoch = from.NextEpoch
-	to.NodeSince = from.NodeSince
 	to.Stability.NotYetStable, to.Stability.Untried = from.Stability.NotYetStable, from.Stability.Untried
 }
 
 // leaseRelevantMessages returns the message fields whose presence matters to the lease. The heartbeat says only which
 // are set.
-func leaseRelevantMessages(r *health.Report) [6]*string {
-	return [...]*string{&r.Reason, &r.Sealed, &r.Unsure, &r.LogProblem, &r.DeafAt, &r.DisagreesWith}
+func leaseRelevantMessages(r *health.Report) [5]*string {
+	return [...]*string{&r.Reason, &r.Sealed, &r.Unsure, &r.LogProblem, &r.DisagreesWith}
 }
 
 // splitReport returns the two parts of a report. Both include the incarnation, and neither has the notification log.

@@ -69,7 +69,9 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	// Unix ms have 13 digits until the year 2286, and counters grow more slowly.
 	const largest = 9_999_999_999_999
 	b.Serial, liveness.At, liveness.OffsetMs = largest, largest, -largest
-	b.Applied, liveness.Epoch = largest, largest
+	b.Applied = largest
+	const largestEpoch = 9_999_999_999 // a new lease in every slot for 150 years
+	liveness.Epoch, liveness.NextEpoch = largestEpoch, largestEpoch
 	packet, err := json.Marshal(b)
 	if err != nil || len(packet) > maxPayload {
 		t.Errorf("got a heartbeat of %d bytes and error %v, want at most %d bytes: %s", len(packet), err, maxPayload, packet)
