@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
@@ -223,5 +224,38 @@ func TestACleanStopMeetsAnotherStep(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// The holder may be left without a majority at any step of its handoff. It must not wait for that handoff.
+func TestAllMembersStopInTime(t *testing.T) {
+	const limit = 5 * time.Second
+	for _, ms := range []time.Duration{0, 200, 400, 600} {
+		t.Run(fmt.Sprint("the others after ", ms*time.Millisecond), func(t *testing.T) {
+			scenario(t, 1, func(w *world) error {
+				err := w.pass(3 * time.Second)
+				holder := w.holder()
+				began := time.Now()
+				stopped := make(chan error)
+				for _, m := range w.members {
+					go func() {
+						if m != holder {
+							time.Sleep(ms * time.Millisecond)
+						}
+						stopped <- m.shutDown()
+					}()
+				}
+				for range w.members {
+					problem := <-stopped
+					if !errors.Is(problem, cluster.ErrNoLeader) && !errors.Is(problem, cluster.ErrUnknownOutcome) {
+						err = errors.Join(err, problem)
+					}
+				}
+				if took := time.Since(began); took > limit {
+					return errors.Join(err, fmt.Errorf("the stops took %v, want at most %v", took, limit))
+				}
+				return err
+			})
+		})
 	}
 }
