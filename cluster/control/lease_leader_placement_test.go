@@ -118,8 +118,8 @@ func TestALeaderMakesWayForABetterLinkedVoter(t *testing.T) {
 	links := func(id string, members ...string) func(*scene) {
 		return reports(id, func(r *health.Report) { r.Links = members })
 	}
-	onlyItself := all(links("a", "a"), links("c", "b", "c"), func(c *scene) { c.s.Lease.Holder = "a" })
-	base := all(links("a", "a", "c"), links("b", "b", "c"), links("c", "a", "b", "c"), func(c *scene) { c.s.Lease.Holder = "c" })
+	onlyItself := all(links("a", "a"), links("c", "b", "c"), func(c *scene) { c.s.Lease.Holder, c.s.Lease.Incarnation = "a", incA })
+	base := all(links("a", "a", "c"), links("b", "b", "c"), links("c", "a", "b", "c"), func(c *scene) { c.s.Lease.Holder, c.s.Lease.Incarnation = "c", incC })
 	rows[string]{
 		"the third has both links":    {unchanged, "to c after 3.5s"},
 		"b is dead":                   {all(dead("b"), links("c", "a", "c")), ""},
@@ -127,7 +127,9 @@ func TestALeaderMakesWayForABetterLinkedVoter(t *testing.T) {
 		"c does not report its links": {links("c"), ""},
 		"only a reaches the holder":   {onlyItself, ""},
 		"that holder has released":    {all(onlyItself, leaseReleased), "to any after 3.5s"},
-		"the clock of c is off":       {reports("c", func(r *health.Report) { r.OffsetMs = 900 }), ""},
+		"only c, whose clock is off, can reach the fit b": {
+			all(leaseReleased, reports("c", func(r *health.Report) { r.OffsetMs = 900 })), "to c after 3.5s"},
+		"the clock of c is off": {reports("c", func(r *health.Report) { r.OffsetMs = 900 }), ""},
 	}.check(t, base, func(c *scene) string {
 		var offered string
 		c.SetCluster(targeted{c.group, &offered})

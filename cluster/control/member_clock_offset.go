@@ -167,7 +167,12 @@ func (c *clockController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return 0, nil
 	}
 	c.log.Warn("giving the leadership away", "reason", reason, "ahead_ms", ahead.Milliseconds())
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*proposeTimeout)
 	defer cancel()
+	// A fit node needs no link to a leader if it leads itself, so it comes first while nobody produces.
+	fit := fitVoters(s, c.cluster.Peers(), c.id)
+	if vacant(s, slotAt(now.Add(-ahead))) && len(fit) > 0 && c.cluster.TransferLeadership(ctx, fit[0]) == nil {
+		return 0, nil
+	}
 	return 0, c.cluster.TransferLeadership(ctx, "")
 }

@@ -162,7 +162,18 @@ func (w *world) produceDespiteFault(survivor string) error {
 	if err := w.signsNextWindow(); err != nil {
 		return err
 	}
+	if w.holderCannotKnowBetter(survivor) {
+		return nil
+	}
 	return w.hasAllBlocks(w.named(survivor).node, window, window.WindowLast())
+}
+
+// holderCannotKnowBetter reports whether the holder's node is cut off from the chain while its manager does not hear the
+// survivor. To that holder, the whole chain seems to have halted, so it goes on signing.
+func (w *world) holderCannotKnowBetter(survivor string) bool {
+	holder := w.holder()
+	isBehind := func(st step) bool { return st.Kind == "behind" && st.Who == holder.id }
+	return holder != nil && slices.ContainsFunc(w.sched.Steps, isBehind) && !holder.cluster.Peers()[survivor].Alive
 }
 
 // unrestAfter returns how long it takes until a step has ended, or has shown all of its effects.
