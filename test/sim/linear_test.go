@@ -103,7 +103,10 @@ var ofTheRegister = map[string]bool{"lease.epoch": true, "lease.released": true,
 func (r register) step(input, output any) []any {
 	switch in := input.(type) {
 	case look:
-		if output.(fsm.Lease) == r.lease {
+		seen := output.(fsm.Lease)
+		seen.Cause = "" // why it was released has no bearing on who may sign
+		seen.Reason = ""
+		if seen == r.lease {
 			return []any{r}
 		}
 		return nil
