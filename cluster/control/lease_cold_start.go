@@ -40,8 +40,7 @@ func coldStartWait(in leaseInput, candidate string) (until chain.Slot, reason st
 		return untilOperator, reason
 	}
 	until = max(s.Lease.Last, r.NodeSince, in.quorumSince) + coldStartSlots
-	othersProduce := len(s.Round.Schedule) > 0 && !chain.Gapless(s.Round.Schedule, s.Cluster.Ours)
-	if in.now > until || othersProduce || (in.takeOver && !s.Lease.Open()) {
+	if in.now > until || sharesChain(s) || (in.takeOver && !s.Lease.Open()) {
 		return 0, ""
 	}
 	// After a power loss, an absent member's host may still be booting. A silent signer has been waited for already.

@@ -79,10 +79,12 @@ func TestAFailureThatAllShareLeavesTheLeaseWhereItIs(t *testing.T) {
 		c.s.Lease.First = 200
 	}
 	rows[fsm.ReleaseCause]{
-		"all fail alike":             {unchanged, ""},
-		"there is no successor":      {all(dead("b"), dead("c")), ""},
-		"it is time to try again":    {atSlot(200 + sharedFailureSlots), fsm.ReleaseNoBlock},
-		"but not between windows":    {all(atSlot(200+sharedFailureSlots+10), amongOthers), ""},
+		"all fail alike":          {unchanged, ""},
+		"there is no successor":   {all(dead("b"), dead("c")), ""},
+		"it is time to try again": {atSlot(200 + sharedFailureSlots), fsm.ReleaseNoBlock},
+		"but not between windows": {all(atSlot(200+sharedFailureSlots+10), amongOthers), ""},
+		"only another member hears one": {
+			all(dead("b"), releasedIn("b", 80, ""), reports("c", func(r *health.Report) { r.Links = []string{"b"} })), fsm.ReleaseNoBlock},
 		"one failed long ago":        {releasedIn("b", 80, fsm.ReleaseNoBlock), fsm.ReleaseNoBlock},
 		"one failed in another way":  {releasedIn("b", 196, fsm.ReleaseNoSignature), fsm.ReleaseNoBlock},
 		"one has restarted its node": {reports("b", func(r *health.Report) { r.NodeSince = 205 }), fsm.ReleaseNoBlock},

@@ -294,6 +294,4 @@ func CompareBool(a, b bool) int {
 	return -1
 }
 
-func wrongClock(r health.Report) bool { return abs(r.OffsetMs) > maxOffset.Milliseconds() }
-
-func abs(v int64) int64 { return max(v, -v) }
+func wrongClock(r health.Report) bool { return max(r.OffsetMs, -r.OffsetMs) > maxOffset.Milliseconds() }
