@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -31,8 +32,8 @@ type memberClock struct {
 	offsets     []time.Duration
 }
 
-// observe adds the members' newest reports.
-func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
+// observe adds the other live members' newest reports.
+func (k *clocks) observe(peers map[string]health.Peer, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.members == nil {
@@ -45,15 +46,15 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 	}
 	for id, p := range peers {
 		m := k.members[id]
-		if m == nil || m.incarnation != p.incarnation { // a restart may have fixed the clock, so drop the old offsets
-			m = &memberClock{incarnation: p.incarnation}
+		if m == nil || m.incarnation != p.Report.Incarnation { // a restart may have fixed the clock, so drop the old offsets
+			m = &memberClock{incarnation: p.Report.Incarnation}
 			k.members[id] = m
 		}
-		if p.at == m.at {
+		if p.Report.At == m.at {
 			continue
 		}
-		m.at = p.at
-		m.offsets = append(m.offsets, p.offset)
+		m.at = p.Report.At
+		m.offsets = append(m.offsets, p.Offset())
 		if len(m.offsets) > clockSamples {
 			m.offsets = m.offsets[1:]
 		}
@@ -65,13 +66,6 @@ func (k *clocks) observe(peers map[string]peerClock, now time.Time) {
 	case k.wrongSince.IsZero():
 		k.wrongSince = now
 	}
-}
-
-// peerClock is the clock information in one report.
-type peerClock struct {
-	incarnation string // identifies the sender's process
-	at          int64
-	offset      time.Duration // how far the sender's clock is ahead of ours
 }
 
 // ahead returns how far this clock is ahead of the median of all live members' clocks. It is 0 with fewer than three
@@ -125,12 +119,8 @@ func (m *Manager) ClockSkew() (off bool, apart time.Duration) {
 }
 
 func (m *Manager) observeClocks(peers map[string]health.Peer) {
-	seen := map[string]peerClock{}
-	for id, p := range peers {
-		if id != m.id && p.Alive && p.Report.At != 0 {
-			seen[id] = peerClock{p.Report.Incarnation, p.Report.At, p.Offset()}
-		}
-	}
+	seen := maps.Clone(peers)
+	maps.DeleteFunc(seen, func(id string, p health.Peer) bool { return id == m.id || !p.Alive || p.Report.At == 0 })
 	m.clocks.observe(seen, m.now())
 }
 

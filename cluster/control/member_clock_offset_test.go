@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -55,7 +56,7 @@ func TestAWrongClockEndsNothing(t *testing.T) {
 		g := newGroup(s, peers)
 		m := newMachine(t, g, "a", incA)
 		m.now = func() time.Time { return testNow.Add(off) }
-		m.clocks.observe(map[string]peerClock{"b": {incB, 1, -off}, "c": {incC, 1, -off}}, testNow)
+		m.clocks.observe(map[string]health.Peer{"b": clockReport(incB, 1, -off), "c": clockReport(incC, 1, -off)}, testNow)
 		m.reconcile(t, &handoffLeader{m.Manager})
 		if got := len(g.Log) > 0; got != (off == 0) {
 			t.Errorf("%s ahead: %+v", off, g.Log)
@@ -70,9 +71,9 @@ func TestClocks(t *testing.T) {
 	say := func(offsets map[string]time.Duration) {
 		beat++
 		now = now.Add(500 * time.Millisecond)
-		seen := map[string]peerClock{}
+		seen := map[string]health.Peer{}
 		for id, o := range offsets {
-			seen[id] = peerClock{life, beat, o}
+			seen[id] = clockReport(life, beat, o)
 		}
 		k.observe(seen, now)
 	}
@@ -130,4 +131,9 @@ func TestARestartedClockIsJudgedAtOnce(t *testing.T) {
 	if l := g.State.Lease; l.Epoch != s.Lease.Epoch+1 || l.Holder != "b" {
 		t.Errorf("granted to %q in epoch %d", l.Holder, l.Epoch)
 	}
+}
+
+// clockReport returns a report that shows its sender's clock to be ahead by an offset.
+func clockReport(incarnation string, at int64, offset time.Duration) health.Peer {
+	return health.Peer{Report: health.Report{Incarnation: incarnation, At: at}, Seen: time.UnixMilli(at).Add(-offset)}
 }

@@ -85,37 +85,37 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.EntryVersion = m.record.EntryVersion
 	peers := m.cluster.Peers()
 	r.Links = slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !peers[id].Linked })
-	r.Tells, r.Told = m.notifications()
+	r.Tells, r.Told = m.sources.Told()
 	r.Timeline = m.voteState.timeline.Load()
-	if m.heartbeat != nil {
-		r.Heartbeat = m.heartbeat()
+	if m.sources.Heartbeat != nil {
+		r.Heartbeat = m.sources.Heartbeat()
 	}
-	r.ConfigOK = m.configOK != nil && m.configOK()
-	if m.problems != nil {
-		r.Problems = m.problems()
+	r.ConfigOK = m.sources.ConfigOK != nil && m.sources.ConfigOK()
+	if m.sources.Problems != nil {
+		r.Problems = m.sources.Problems()
 	}
-	if m.stability != nil {
-		r.Stability = m.stability()
+	if m.sources.Stability != nil {
+		r.Stability = m.sources.Stability()
 	}
-	if m.reach != nil {
-		r.Reach = m.reach()
+	if m.sources.Reach != nil {
+		r.Reach = m.sources.Reach()
 	}
-	if m.service != nil {
-		r.Service, r.Unserved = m.service()
+	if m.sources.Service != nil {
+		r.Service, r.Unserved = m.sources.Service()
 	}
-	if m.offer != nil {
-		r.Offer = m.offer()
+	if m.sources.Offer != nil {
+		r.Offer = m.sources.Offer()
 	}
-	if m.outside != nil {
-		r.Outside = m.outside()
+	if m.sources.Outside != nil {
+		r.Outside = m.sources.Outside()
 	}
 	if m.node == nil {
 		r.Reason, r.Leaving = "witness", m.stopping.Load()
 		return r
 	}
 	r.Repositories = m.reportedRepositories()
-	if m.reader != nil {
-		r.Reader = new(m.reader())
+	if m.sources.Reader != nil {
+		r.Reader = new(m.sources.Reader())
 	}
 	n := m.node.View()
 	g := m.gate.View()
@@ -162,7 +162,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	}
 	r.Withheld = m.SelfPauseReason()
 	r.Finality = m.finality(n)
-	r.Watch = m.watched()
+	r.Watch = m.sources.Watch()
 	r.Policy = finalizerPolicy(s, n)
 	if m.stopping.Load() {
 		r.Leaving = true
@@ -174,10 +174,10 @@ func (m *Manager) report(s *fsm.State) health.Report {
 
 // reportedRepositories returns the names of this member's repositories. It is never nil, which would mean unknown.
 func (m *Manager) reportedRepositories() []string {
-	if m.repositories == nil {
+	if m.sources.Repositories == nil {
 		return []string{}
 	}
-	return append([]string{}, m.repositories()...)
+	return append([]string{}, m.sources.Repositories()...)
 }
 
 // MissesPeers reports whether a node has no p2p peers even though some outside the cluster are configured [L7]. Where
