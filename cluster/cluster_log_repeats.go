@@ -22,13 +22,14 @@ type repeatCount struct {
 	count  int // messages since it was last logged
 }
 
-// connectionAddresses matches addresses that differ for each connection, because they include the client's port.
-var connectionAddresses = regexp.MustCompile(` from=\S+|\S+->\S+`)
+// connectionDetails matches what differs for each connection: addresses, which include the client's port, and the time
+// at which a certificate was found to have expired.
+var connectionDetails = regexp.MustCompile(` from=\S+|\S+->\S+|current time \S+`)
 
 // due counts a message. If it should be logged, due returns the number of messages of its kind since the last logged
 // one, including this one; otherwise 0.
 func (r *logLimiter) due(text string) int {
-	kind := connectionAddresses.ReplaceAllString(text, "")
+	kind := connectionDetails.ReplaceAllString(text, "")
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.kinds[kind]

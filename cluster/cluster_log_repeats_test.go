@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"crypto/x509"
 	"log/slog"
 	"net"
 	"strings"
@@ -109,5 +110,22 @@ func TestRepeatsAreCounted(t *testing.T) {
 	}
 	if got := r.due(strings.Replace(reset, "%s", "40004", 1)); got != 3 {
 		t.Errorf("a minute later: %d, want 3", got)
+	}
+}
+
+// A member dials every other once a second, and the error about its expired certificate names the current time.
+func TestAnExpiredCertificateIsOneKindOfRefusal(t *testing.T) {
+	certificate := &x509.Certificate{Raw: []byte{0}, NotAfter: time.Now()}
+	for _, zone := range []*time.Location{time.UTC, time.FixedZone("", 3600)} {
+		log := &logRecorder{}
+		s := &streams{log: slog.New(log), ctx: t.Context()}
+		for i := range 3 {
+			now := certificate.NotAfter.Add(time.Duration(i+1) * time.Second).In(zone)
+			_, err := certificate.Verify(x509.VerifyOptions{Roots: x509.NewCertPool(), CurrentTime: now})
+			s.logRefusal(advertisedAddr("10.0.0.9:40001"), "", err)
+		}
+		if lines := log.about("certificate has expired", false); len(lines) != 1 {
+			t.Errorf("got the lines %q, want one", lines)
+		}
 	}
 }
