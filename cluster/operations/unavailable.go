@@ -32,7 +32,7 @@ func (p *planView) unavailableReason(id string, standbySince int64) string {
 	if p.step.Name == fsm.StepFork {
 		limit = forkSilenceLimit
 	}
-	if p.at.Sub(p.peers[id].Seen) > limit && p.at.Sub(p.since) > limit {
+	if p.at.Sub(p.peers[id].Seen) > limit && p.at.Sub(p.since) > limit && !p.isBeyondCutLink(id) {
 		return fmt.Sprintf("has not reported for %s", limit)
 	}
 	if id != p.holder || standbySince == 0 || p.snapshotWaitReason() != "" { // after a snapshot, production may return
@@ -43,6 +43,14 @@ func (p *planView) unavailableReason(id string, standbySince int64) string {
 		return "has become the holder"
 	}
 	return ""
+}
+
+// isBeyondCutLink reports whether another voter has the link with a member that the leader lacks. A new leader may not
+// have heard such a member for long, although it works. The leadership is about to move then [L14].
+func (p *planView) isBeyondCutLink(id string) bool {
+	return !p.peers[id].Linked && slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
+		return !p.state.Members[other].Nonvoter && p.alive(other) && slices.Contains(p.peers[other].Report.Links, id)
+	})
 }
 
 // awaitsRepair detects a deadlock: the step needs a node that only a restore can start, and the restore waits for the

@@ -53,3 +53,32 @@ func TestAnUnavailableMemberIsGivenUp(t *testing.T) {
 		}
 	}
 }
+
+// A new leader may have had no link with a member for long, while that member has worked with the last leader.
+func TestAMemberBeyondACutLinkIsNotGivenUp(t *testing.T) {
+	const long = silenceLimit + time.Second
+	reachesB := func(p *health.Peer) { p.Report.Links = []string{"a", "b", "c"} }
+	silent := func() *operationFixture {
+		w := rollingAt(fsm.KindRestart, fsm.StepRestart, "b").done("c")
+		w.op.Deadline += time.Hour.Milliseconds()
+		return w.later(long).gone("b", long).report("c", reachesB)
+	}
+	revokeVote := func(w *operationFixture) {
+		m := w.s.Members["c"]
+		m.Nonvoter = true
+		w.s.Members["c"] = m
+	}
+	for name, c := range map[string]struct {
+		w    *operationFixture
+		want string
+	}{
+		"a voter reaches it":            {silent(), "wait: restart: b"},
+		"that voter is silent too":      {silent().gone("c", long), "give up b"},
+		"only a nonvoter reaches it":    {silent().with(revokeVote), "give up b"},
+		"it is linked, but has no news": {silent().report("b", func(p *health.Peer) { p.Linked = true }), "give up b"},
+	} {
+		if got := c.w.decide(); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
