@@ -127,10 +127,43 @@ func (c *rollingMember) arm(ctx context.Context, j *stepRun) (string, error) {
 	if err := c.prepareFork(ctx, j); err != nil {
 		return c.excuseSelf(j, err)
 	}
+	if err := c.takeLastSnapshot(ctx, j); err != nil && ctx.Err() == nil {
+		c.log.Warn("no chain snapshot for the hard fork: this node will not be switched at the block", logkey.Err, err)
+	}
 	if armErr != nil {
 		return "its node has not accepted the block yet: " + armErr.Error(), nil
 	}
 	return "", nil
+}
+
+// lacksSnapshot reports whether the version of a hard fork needs a chain snapshot, and this host has none.
+func (c *rollingMember) lacksSnapshot(ctx context.Context, j *stepRun) bool {
+	return !c.updater.HasSnapshot() && c.snapshotReason(ctx, j, j.roll.Upgrade.Tag) != ""
+}
+
+// takeLastSnapshot is the last chance of a member that lacks its snapshot, as when a backup has kept its node down
+// until now. The next step waits for it, so it ends well before the block. Production stays where it is, because a
+// handoff can last a whole round.
+func (c *rollingMember) takeLastSnapshot(ctx context.Context, j *stepRun) error {
+	if !c.lacksSnapshot(ctx, j) {
+		return nil
+	}
+	s, _ := c.cluster.View()
+	p := c.planView(s, fsm.Operation{})
+	earliestEnd := max(p.bestHeadNum(), c.ownHeadNum()) + stageCutoffBlocks
+	switch {
+	case p.holder == c.id:
+		return errors.New("it holds the lease")
+	case c.node.View().State != "running":
+		return errors.New("its node is not running")
+	case earliestEnd >= j.roll.Upgrade.AtBlock:
+		return errors.New("the block is too near")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeOfBlocks(j.roll.Upgrade.AtBlock-earliestEnd))
+	defer cancel()
+	c.awaitCaughtUp(ctx, 0)
+	defer c.awaitCaughtUp(ctx, 0)
+	return c.snapshotForFork(ctx, j)
 }
 
 // prepareFork does what must precede the stop of the node.

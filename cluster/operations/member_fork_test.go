@@ -88,6 +88,7 @@ func (g groupOfB) Propose(ctx context.Context, c fsm.Command, key string) (uint6
 func needingASnapshot(a *memberFixture) {
 	a.updater = snapshotHome{a.home}
 	a.cluster = groupOfB{a.group}
+	a.node.Info.Head.Slot = a.bestOtherHead()
 }
 
 func TestAHardForkStopsNoNodeThatLacksItsSnapshot(t *testing.T) {
@@ -121,6 +122,48 @@ func TestAHolderWithoutAStandbySaysThatItLacksItsSnapshot(t *testing.T) {
 		wantCalls(t, a)
 		if got, want := a.last(), errNoForkSnapshot.Error()+": no standby can take over"; got.Ended || got.Text != want {
 			t.Errorf("got %+v, want it to wait with %q", got, want)
+		}
+	})
+}
+
+func TestOnlyAStandbyWithTimeLeftTakesItsSnapshotAfterTheWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		holder string
+		before uint32
+		want   []string
+	}{
+		"a standby":  {"a", armBlocks, []string{"arm", "ready", "snapshot"}},
+		"the holder": {"b", armBlocks, []string{"arm", "ready"}},
+		"too late":   {"a", stageCutoffBlocks, []string{"arm", "ready"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := forkAt(fsm.StepArm, c.before, "a", "b").holder(c.holder)
+				a := runMember(t, w, needingASnapshot)
+				time.Sleep(5 * time.Minute)
+				wantCalls(t, a, c.want...)
+			})
+		})
+	}
+}
+
+// A snapshot that does not end must not keep the others from the hard fork.
+func TestTheLastSnapshotEndsBeforeTheBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const blocks = 40
+		w := forkAt(fsm.StepArm, stageCutoffBlocks+blocks, "a", "b").holder("a")
+		a := runMember(t, w, needingASnapshot, func(a *memberFixture) {
+			a.home.block = func(ctx context.Context, call string, _ func(int, string)) error {
+				if call == "snapshot" {
+					<-ctx.Done()
+				}
+				return ctx.Err()
+			}
+		})
+		time.Sleep(timeOfBlocks(blocks))
+		wantCalls(t, a, "arm", "ready", "snapshot")
+		if got := a.last(); !got.Ended || got.Fault != "" {
+			t.Errorf("got %+v, want its part to end without a fault", got)
 		}
 	})
 }

@@ -344,7 +344,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		}
 	}
 	// It is too late to take a snapshot, since no block becomes irreversible while the chain stands still.
-	if !c.updater.HasSnapshot() && c.snapshotReason(ctx, j, u.Tag) != "" {
+	if c.lacksSnapshot(ctx, j) {
 		return "", fmt.Errorf("the node was not stopped, because %w", errNoForkSnapshot)
 	}
 	c.pauseAt(ctx, "stop "+j.step)
