@@ -60,7 +60,22 @@ func drawForkSchedule(d dice) forkSchedule {
 		s.Events = append(s.Events, event)
 	}
 	slices.SortStableFunc(s.Events, func(a, b forkEvent) int { return int(b.Before) - int(a.Before) })
+	s.Blocks = s.blocksWithoutIdleStart()
 	return s
+}
+
+// blocksWithoutIdleStart shortens a wait in which nothing happens between the staging and the first event, since a
+// run's cost is its length. Events keep their distance from the block. Plans and renewed snapshots need the whole wait.
+func (s forkSchedule) blocksWithoutIdleStart() uint32 {
+	const firstRenewal = fsm.HardForkArmBlocks + 2*fsm.HardForkRefreshBlocks
+	if s.Plans || (s.Tag == otherFormat && s.Blocks >= firstRenewal) {
+		return s.Blocks
+	}
+	start := uint32(240) // the staging, and two minutes of the wait
+	if s.Tag == otherFormat {
+		start += 600 // for the snapshots
+	}
+	return min(s.Blocks, max(s.Events[0].Before, fsm.HardForkArmBlocks)+start)
 }
 
 // TestHardForkSeeds: whatever happens to one member during the wait, the others switch at the block, after their hook.
@@ -85,7 +100,10 @@ func TestHardForkSeeds(t *testing.T) {
 }
 
 // namedForkSeeds draw schedules that are too rare for the first seeds to include.
-var namedForkSeeds = map[string]uint64{"the holder has missed its snapshot": 910056}
+var namedForkSeeds = map[string]uint64{
+	"the holder has missed its snapshot":         910056,
+	"a backup stops a node until the wait's end": 924035,
+}
 
 func playForkSeed(t *testing.T, seed uint64) {
 	defer deterministic(seed)()
@@ -147,6 +165,7 @@ func (r *forkRun) setUp() error {
 	r.peers.fork = true
 	r.store = newStore()
 	r.store.slowCopy = 6 * time.Minute
+	r.store.hurry = make(chan struct{})
 	for _, m := range r.members {
 		if err := r.start(m); err != nil {
 			return err
@@ -325,6 +344,7 @@ func (r *forkRun) recover() error {
 			return err
 		}
 		if r.runAll(r.plan.Tag) == nil {
+			close(r.store.hurry) // no switch is left that a slow backup could delay
 			return r.settle()
 		}
 	}

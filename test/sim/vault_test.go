@@ -22,6 +22,7 @@ type store struct {
 	broken  bool // it does not answer
 
 	slowCopy time.Duration // added to the time for which a backup stops a node; set before the members start
+	hurry    chan struct{} // closing it cuts slowCopy short
 }
 
 type stored struct {
@@ -144,7 +145,14 @@ func (v *vault) Copy(ctx context.Context, _ operations.BackupTask, say func(int,
 	defer v.alone()()
 	v.stop()
 	say(50, "copying")
-	err := v.takes(ctx, 3*time.Second+v.store.slowCopy)
+	if v.store.slowCopy > 0 {
+		select {
+		case <-time.After(v.store.slowCopy):
+		case <-v.store.hurry:
+		case <-ctx.Done():
+		}
+	}
+	err := v.takes(ctx, 3*time.Second)
 	return errors.Join(err, v.start(ctx))
 }
 
