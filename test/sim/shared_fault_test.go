@@ -141,3 +141,23 @@ func (w *world) failsOverAfterARelease(release, kind string) error {
 	}
 	return errors.Join(err, w.signsAlone("m1"))
 }
+
+// A holder that got the lease between two windows has signed nothing yet. That must not slow its release.
+func TestADeadSignerCostsANewHolderOneSlot(t *testing.T) {
+	for _, fault := range []step{{Kind: "signer-dead"}, {Kind: "signer-slow", By: span(time.Second)}} {
+		fault.Who = "m2"
+		fault.For = forever
+		t.Run(fault.Kind, func(t *testing.T) {
+			ledScenario(t, schedule{Producers: 4, Witnesses: 1}, "m3", func(w *world) error {
+				handoff := step{Kind: "handoff", Who: "m1", To: "m2", When: "now"}
+				err := errors.Join(w.untilPosition(14), w.begin(handoff), w.untilPosition(w.peers.round()-4))
+				if w.holder() != w.named("m2") {
+					return errors.Join(err, errors.New("m2 did not take over"))
+				}
+				window := currentSlot().WindowLast() + 1
+				return errors.Join(err, w.begin(fault), w.pass(10*time.Second),
+					w.hasAllBlocks(w.named("m1").node, window+1, window.WindowLast()))
+			})
+		})
+	}
+}
