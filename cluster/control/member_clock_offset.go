@@ -159,9 +159,13 @@ func (c *clockController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.log.Warn("giving the leadership away", "reason", reason, "ahead_ms", ahead.Milliseconds())
 	ctx, cancel := context.WithTimeout(ctx, 2*proposeTimeout)
 	defer cancel()
+	peers := c.cluster.Peers()
+	to, _ := planLeaderPlacement(s, peers, c.id, 0, now) // the nearest voter may have a wrong clock too
 	// A fit node needs no link to a leader if it leads itself, so it comes first while nobody produces.
-	fit := fitVoters(s, c.cluster.Peers(), c.id)
-	if vacant(s, slotAt(now.Add(-ahead))) && len(fit) > 0 && c.cluster.TransferLeadership(ctx, fit[0]) == nil {
+	if fit := fitVoters(s, peers, c.id); len(fit) > 0 && vacant(s, slotAt(now.Add(-ahead))) {
+		to = fit[0]
+	}
+	if to != "" && c.cluster.TransferLeadership(ctx, to) == nil {
 		return 0, nil
 	}
 	return 0, c.cluster.TransferLeadership(ctx, "")

@@ -82,3 +82,21 @@ func (w *world) term() (highest uint64) {
 	}
 	return highest
 }
+
+// Two members whose nodes are sound, but whose clocks are wrong, must not pass the leadership between each other.
+func TestTheLeadershipLeavesTwoWrongClocks(t *testing.T) {
+	ledScenario(t, schedule{Producers: 1, Members: 5, Witnesses: 2}, "m3", func(w *world) error {
+		m1, m2 := w.named("m1"), w.named("m2")
+		err := errors.Join(w.kill(m2), m2.clock.set(-2*time.Second), w.start(m2), w.pass(10*time.Second),
+			w.kill(m1), m1.clock.set(2*time.Second), w.start(m1), w.pass(10*time.Second),
+			w.begin(step{Kind: "kill-node", Who: "m3", For: span(8 * time.Second)}), w.pass(time.Second))
+		for _, wrong := range []string{"m1", "m2"} {
+			before := w.term()
+			err = errors.Join(err, w.begin(step{Kind: "leadership", To: wrong}), w.pass(2*time.Second))
+			if got := w.term() - before; got != 2 {
+				return errors.Join(err, fmt.Errorf("got %d elections, want one of %s and one of a right clock", got, wrong))
+			}
+		}
+		return errors.Join(err, w.pass(10*time.Second), w.signsAlone("m3"))
+	})
+}
