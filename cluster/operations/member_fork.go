@@ -60,20 +60,22 @@ func (c *rollingMember) restage(ctx context.Context, j *stepRun) error {
 	return nil
 }
 
-// lateStaging repeats, during the wait for a trigger, what a member may have missed of the staging.
+// stagingCheckInterval is the longest pause between two checks of what was staged.
+const stagingCheckInterval = 10 * time.Minute
+
+// lateStaging repeats, during the wait for a trigger, what a member may have missed of the staging, or has lost since.
 type lateStaging struct {
 	delays backoff.Backoff
 	next   time.Time
 	fault  string // why the last attempt failed; "" if it did not
-	done   bool
 }
 
 func newLateStaging() *lateStaging {
-	return &lateStaging{delays: backoff.Backoff{First: 10 * time.Second, Max: 10 * time.Minute}}
+	return &lateStaging{delays: backoff.Backoff{First: 10 * time.Second, Max: stagingCheckInterval}}
 }
 
 func (l *lateStaging) try(ctx context.Context, c *rollingMember, j *stepRun) {
-	if l.done || c.now().Before(l.next) {
+	if c.now().Before(l.next) {
 		return
 	}
 	err := c.restage(ctx, j)
@@ -91,7 +93,8 @@ func (l *lateStaging) try(ctx context.Context, c *rollingMember, j *stepRun) {
 		return
 	}
 	l.fault = ""
-	l.done = true
+	l.delays.Reset()
+	l.next = c.now().Add(stagingCheckInterval)
 }
 
 // errNoForkSnapshot is why a member is not ready for a hard fork, and at the block why its node is not switched.

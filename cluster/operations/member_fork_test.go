@@ -114,6 +114,20 @@ func TestAMemberWithoutASnapshotTakesOneAsSoonAsItsNodeIsBack(t *testing.T) {
 	})
 }
 
+// The wait may last for weeks, in which a restore or an operator may delete the snapshot.
+func TestASnapshotThatIsLostInTheWaitIsTakenAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := runMember(t, forkAt(fsm.StepTrigger, 9000, "a", "b", "c"), needingASnapshot)
+		time.Sleep(time.Hour)
+		wantCalls(t, a, "snapshot")
+		a.home.mu.Lock()
+		a.home.calls = nil
+		a.home.mu.Unlock()
+		time.Sleep(stagingCheckInterval + triggerPollInterval)
+		wantCalls(t, a, "snapshot")
+	})
+}
+
 func TestAHolderWithoutAStandbySaysThatItLacksItsSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := forkAt(fsm.StepTrigger, 9000, "a", "b", "c").holder("b").sick("a").sick("c")
