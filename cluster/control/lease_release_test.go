@@ -57,14 +57,14 @@ func releasedIn(id string, slot chain.Slot, cause fsm.ReleaseCause) func(*scene)
 }
 
 func TestWhenASuccessorJustifiesAnEarlyRelease(t *testing.T) {
-	notFinalized := record("c", func(m *fsm.Member) { m.EntryVersion = fsm.Floor })
+	thenGranted := func(c *scene) { c.s.History = []fsm.Event{{Kind: "lease.granted", Data: fsm.Details{Epoch: 1}}} }
 	rows[bool]{
-		"it has never held the lease":     {unchanged, true},
-		"it has just released it":         {releasedIn("c", 198, fsm.ReleaseFault), false},
-		"and has restarted its node":      {all(releasedIn("c", 198, fsm.ReleaseFault), reports("c", func(r *health.Report) { r.NodeSince = 199 })), true},
-		"it did so a while ago":           {releasedIn("c", 170, fsm.ReleaseFault), true},
-		"it has just transferred it":      {releasedIn("c", 198, ""), true},
-		"the log cannot say which it did": {all(releasedIn("c", 198, ""), notFinalized), false},
+		"it has never held the lease": {unchanged, true},
+		"it has just released it":     {releasedIn("c", 198, fsm.ReleaseFault), false},
+		"and has restarted its node":  {all(releasedIn("c", 198, fsm.ReleaseFault), reports("c", func(r *health.Report) { r.NodeSince = 199 })), true},
+		"it did so a while ago":       {releasedIn("c", 170, fsm.ReleaseFault), true},
+		"it has just transferred it":  {releasedIn("c", 198, ""), true},
+		"its release has no cause":    {all(releasedIn("c", 198, ""), thenGranted), false},
 	}.check(t, all(atSlot(200), releasedIn("b", 196, fsm.ReleaseFault)), func(c *scene) bool {
 		in := releaseInput{state: c.s, now: c.slot, at: c.now()}
 		in.noteSuccessors([]string{"b", "c"}, c.peers)

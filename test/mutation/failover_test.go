@@ -77,7 +77,7 @@ var _ = register(
 		"err := c.cluster.TransferLeadership(ctx, to)", "err, _ := ctx.Err(), to", "TestAHolderPassesTheLeadershipOn",
 		"its death needs an election before the grant: 3 or 4 slots"),
 	inControl(rolesApart, "leader: passes the leadership on whoever is left", "lease_leader_placement.go",
-		"case len(able) <= voters/2:", "case len(able) == 0:", "TestPlanLeaderPlacement",
+		"len(able) > voters/2", "len(able) > voters/4", "TestPlanLeaderPlacement",
 		"the log stops for a transfer that gains nothing"),
 	inControl(rolesApart, "leader: grants to itself first", "member_fitness.go",
 		"CompareBool(a.ID == leader, b.ID == leader),\n", "\n", "TestAFailover",
@@ -92,6 +92,6 @@ var _ = register(
 		"if now > c.covered {", "if false {", "TestALateExtensionIsNotTheNodesFault",
 		"each stall of the log ends with a release"),
 	inControl(earlyRelease, "holder: releases early to a member that has just done so", "lease_release.go",
-		`if e.Kind == "lease.released" {`, "if false {", "TestASharedFaultDoesNotKeepTheLeaseMoving",
+		"fit && in.at.Sub(timeOf(l.Last)) > successorCooldown {", "fit {", "TestWhenASuccessorJustifiesAnEarlyRelease",
 		"with one signer for all members, its death moves the lease in every slot"),
 )

@@ -76,8 +76,9 @@ var _ = register(
 	},
 	mutant{
 		name: "leader: grants the gap after a yield", guard: givenAway, file: "cluster/control/lease.go",
-		edits: []string{"isYielded(s, max(l.Last+1, in.now)):", "max(l.Last+1, in.now) >= s.Yielded.From:"},
-		pkg:   "test/sim", by: []string{"TestYieldGrantsNothing"},
+		edits: []string{"!isYielded(in.state, max(in.state.Lease.Last+1, in.now))",
+			"in.state.Yielded == nil || max(in.state.Lease.Last+1, in.now) < in.state.Yielded.From"},
+		pkg: "test/sim", by: []string{"TestYieldGrantsNothing"},
 		world: "grants and releases fill the history within seconds",
 	},
 )

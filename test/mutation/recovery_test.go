@@ -17,7 +17,7 @@ var _ = register(
 	},
 	mutant{
 		name: "old group: resumes after any outage", guard: recoveryFence, file: "cluster/control/lease.go",
-		edits: []string{`superseded != "" && !in.takeOver {`, `superseded != "" && false {`},
+		edits: []string{"\truleOutRecovery,\n", ""},
 		pkg:   "test/sim", by: []string{"TestOneSideSignsAfterARecovery"},
 		world: "lost members that start in the same gap as the survivor sign beside it",
 	},
