@@ -140,8 +140,9 @@ func (g *gossip) receiveFrame(s *reportStream, f *reportFrame, rtt time.Duration
 	}
 	b.Serial = f.Serial
 	g.receiveBeat(n, b, &f.documents, now)
-	if b.Liveness != nil && x.reported != f.Reported {
-		// A stream repeats the last report of a member that makes no new ones. That report must still grow old.
+	// A stream repeats the last report of a member that makes no new ones. That report must still grow old. If it is old
+	// already, the member has to count as unheard, since it may have signed or leased other slots by now [S15].
+	if b.Liveness != nil && x.reported != f.Reported && f.ReportAge < maxReportAge {
 		g.receiveLiveness(s.peer, b.Liveness, f.Reported, now.Add(-max(0, f.ReportAge)))
 	}
 	return !n.leaving

@@ -74,6 +74,22 @@ func TestALateCopyChangesNothing(t *testing.T) {
 	}
 }
 
+// A member whose reports have stopped may still sign. Its old report must not tell a new manager that it has no lease.
+func TestAStreamIntroducesOnlyARecentReport(t *testing.T) {
+	for age, counts := range map[time.Duration]bool{maxReportAge - time.Millisecond: true, maxReportAge: false} {
+		synctest.Test(t, func(t *testing.T) {
+			g := unconnectedGossip(time.Now)
+			s := newBeatSource("b", time.Now).send("old")
+			s.frame.ReportAge = age
+			g.receiveFromB(s)
+			p := g.view()["b"]
+			if (p.Report.Node == "old") != counts || (counts && time.Since(p.Seen) != age) {
+				t.Errorf("at the age of %v: got %+v, want counts = %v", age, p, counts)
+			}
+		})
+	}
+}
+
 func TestAMemberIsHeardAfterARestartWithItsClockSetBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := unconnectedGossip(time.Now)

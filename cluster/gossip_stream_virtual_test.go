@@ -288,10 +288,11 @@ func TestVirtualAStreamDoesNotRefreshAnOldReport(t *testing.T) {
 			return err
 		}
 		w.report(time.Second, "m1", "m2")
-		for _, id := range []string{"m1", "m2"} { // m2 gets the report for the first time
-			if p := w.members[id].Peers()["m3"]; p.Alive || !p.Report.Fit || p.Offset().Abs() > 2*time.Millisecond {
-				return fmt.Errorf("%s got %+v with the offset %v, want a stale report and no offset", id, p, p.Offset())
-			}
+		if p := w.members["m1"].Peers()["m3"]; p.Alive || !p.Report.Fit || p.Offset().Abs() > 2*time.Millisecond {
+			return fmt.Errorf("m1 got %+v with the offset %v, want a stale report and no offset", p, p.Offset())
+		}
+		if p := w.members["m2"].Peers()["m3"]; p.Alive || p.Report.Incarnation != "" {
+			return fmt.Errorf("m2 got %+v, want no report from long before its start", p)
 		}
 		return nil
 	})
