@@ -66,10 +66,12 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 		b.Has[i] = math.MaxUint32
 	}
 	b.Current = versionsOf([numDocuments]document{})
-	// Unix ms have 13 digits until the year 2286, and counters grow more slowly.
+	// Unix ms have 13 digits until the year 2286, and slots and counters grow more slowly.
 	const largest = 9_999_999_999_999
 	b.Serial, liveness.At, liveness.OffsetMs = largest, largest, -largest
 	b.Applied = largest
+	liveness.LeaseEnd = largest
+	liveness.Head.Slot, liveness.Signed.Slot, liveness.Confirmed.Slot = largest, largest, largest
 	const largestEpoch = 9_999_999_999 // a new lease in every slot for 150 years
 	liveness.Epoch, liveness.NextEpoch = largestEpoch, largestEpoch
 	packet, err := json.Marshal(b)
