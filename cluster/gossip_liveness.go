@@ -15,6 +15,7 @@ func copyLiveness(to, from *health.Report) {
 	to.Stalled = from.Stalled
 	to.Leaving = from.Leaving
 	to.Node = from.Node
+	to.NodeSince = from.NodeSince
 	to.Fit = from.Fit
 	to.Paused = from.Paused
 	to.Forked = from.Forked

@@ -70,7 +70,7 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	const largest = 9_999_999_999_999
 	b.Serial, liveness.At, liveness.OffsetMs = largest, largest, -largest
 	b.Applied = largest
-	liveness.LeaseEnd = largest
+	liveness.LeaseEnd, liveness.NodeSince = largest, largest
 	liveness.Head.Slot, liveness.Signed.Slot, liveness.Confirmed.Slot = largest, largest, largest
 	const largestEpoch = 9_999_999_999 // a new lease in every slot for 150 years
 	liveness.Epoch, liveness.NextEpoch = largestEpoch, largestEpoch
@@ -93,9 +93,9 @@ func TestSplittingAReportLosesNothing(t *testing.T) {
 }
 
 func TestTheHeartbeatOverridesOldDetails(t *testing.T) {
-	_, details := splitReport(health.Report{Reason: "the node is starting", LogProblem: "the disk is full"})
-	liveness, _ := splitReport(health.Report{Fit: true, Sealed: "somebody else signs"})
-	want := health.Report{Fit: true, Sealed: textPending}
+	_, details := splitReport(health.Report{Reason: "the node is starting", NodeSince: 10, LogProblem: "the disk is full"})
+	liveness, _ := splitReport(health.Report{Fit: true, NodeSince: 90, Sealed: "somebody else signs"})
+	want := health.Report{Fit: true, NodeSince: 90, Sealed: textPending}
 	if diff := cmp.Diff(want, joinReport(liveness, details)); diff != "" {
 		t.Errorf("the joined report differs (-want +got):\n%s", diff)
 	}
