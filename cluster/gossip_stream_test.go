@@ -102,6 +102,26 @@ func TestAMemberIsHeardAfterARestartWithItsClockSetBack(t *testing.T) {
 	})
 }
 
+func TestOnlyALongAbsenceEndsInAReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := unconnectedGossip(time.Now)
+		var want time.Time
+		for _, c := range []struct {
+			silence time.Duration
+			returns bool
+		}{{0, true}, {longAbsence, false}, {longAbsence, false}, {longAbsence + time.Second, true}} {
+			time.Sleep(c.silence)
+			g.receiveFromB(newBeatSource("b", time.Now).send("restarted"))
+			if c.returns {
+				want = time.Now()
+			}
+			if got := g.view()["b"].Returned; !got.Equal(want) {
+				t.Errorf("after %v of silence: got a return at %v, want %v", c.silence, got, want)
+			}
+		}
+	})
+}
+
 func TestAStreamSpeaksOnlyForItsOwnMember(t *testing.T) {
 	g := unconnectedGossip(time.Now)
 	g.nodeChanged(&memberlist.Node{Name: "c", Meta: []byte("{}")}, true)

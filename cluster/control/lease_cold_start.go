@@ -39,12 +39,31 @@ func coldStartWait(in leaseInput, candidate string) (until chain.Slot, reason st
 	if reason := unrecordedBlocksReason(s, in.peers, r.Head.Slot); reason != "" {
 		return untilOperator, reason
 	}
-	until = max(s.Lease.Last, r.NodeSince, in.quorumSince) + coldStartSlots
+	until = max(s.Lease.Last, r.NodeSince, in.quorumSince, lastReturn(in)) + coldStartSlots
 	if in.now > until || sharesChain(s) || (in.takeOver && !s.Lease.Open()) {
 		return 0, ""
 	}
 	// After a power loss, an absent member's host may still be booting. A silent signer has been waited for already.
 	return until, newerBlocksReason(in, candidate, s.Lease.Open() && !in.takeOver && silent == "")
+}
+
+// lastReturn returns the slot in which the last absent member came back. Another rule may have waited for that member
+// for hours, and its manager reports before its node can deliver any block.
+func lastReturn(in leaseInput) (last chain.Slot) {
+	for id, m := range in.state.Members {
+		p := in.peers[id]
+		last = max(last, slotAt(p.Returned))
+		if p.Seen.IsZero() && justStarted(m, in.now) {
+			last = max(last, chain.SlotAt(m.Started))
+		}
+	}
+	return last
+}
+
+// justStarted reports whether the log has a recent start of a member. That entry may arrive before its first report.
+func justStarted(m fsm.Member, now chain.Slot) bool {
+	started := chain.SlotAt(m.Started)
+	return started <= now+1 && now <= started+coldStartSlots // a later start means a wrong clock
 }
 
 // mayLackUnrecordedBlocks reports whether a node with this head must not produce yet. If a lease was never released,
@@ -116,7 +135,7 @@ func newerBlocksReason(in leaseInput, candidate string, awaitsAbsent bool) (why 
 		case hasHead && p.Report.Head.Slot > head:
 			why = fmt.Sprintf("waiting for %s to receive the newest blocks of %s", candidate, id)
 		case hasHead || stoppedBefore(s, m, p, head):
-		case !p.Alive && awaitsAbsent:
+		case !p.Alive && (awaitsAbsent || justStarted(m, in.now)):
 			why = fmt.Sprintf("waiting for %s to start, because its node may have newer blocks", id)
 		case p.Alive && !cannotStart(p):
 			why = fmt.Sprintf("waiting for the node of %s to start, because it may have newer blocks", id)

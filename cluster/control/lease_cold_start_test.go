@@ -45,7 +45,12 @@ func TestColdStartWaitsForNewerBlocks(t *testing.T) {
 		{name: "a node has not reported its head", a: nodeIs("running"), waits: starts},
 		{name: "a node has one more block", a: func(p *health.Peer) { p.Report.Head = blockOf(101) }, waits: receives},
 		{name: "a node has failed", a: nodeIs("failed")},
-		{name: "a member is down", a: func(p *health.Peer) { *p = health.Peer{} }},
+		{name: "a member has started, but not reported", a: func(p *health.Peer) { *p = health.Peer{} }, waits: "a to start"},
+		{name: "a member is down", a: func(p *health.Peer) { *p = health.Peer{} }, state: func(s *fsm.State) {
+			m := s.Members["a"]
+			m.Started = chain.Slot(50).UnixMilli()
+			s.Members["a"] = m
+		}},
 		{name: "a new cluster", a: nodeIs("starting"), waits: starts, state: func(s *fsm.State) {
 			s.Lease, s.Round.Schedule = fsm.Lease{}, nil
 		}},
@@ -102,6 +107,10 @@ func TestColdStartAfterAPowerLoss(t *testing.T) {
 				s.Members[id] = m
 			}
 			changePeer(peers, c.member, c.change)
+			if m := s.Members[c.member]; !peers[c.member].Alive { // the log has only its earlier start
+				m.Started = chain.Slot(50).UnixMilli()
+				s.Members[c.member] = m
+			}
 			_, got := coldStartWait(leaseInput{state: s, peers: peers, now: 130, takeOver: c.takeOver}, "c")
 			if (got == "") != (c.waits == "") || !strings.Contains(got, c.waits) {
 				t.Errorf("got the reason %q, want %q", got, c.waits)
@@ -151,7 +160,10 @@ func TestWhenTheWaitForAStartingNodeEnds(t *testing.T) {
 	nodeSince := func(id string, slot chain.Slot) func(*scene) {
 		return reports(id, func(r *health.Report) { r.NodeSince = slot })
 	}
+	returns := func(c *scene) { c.peer("c", func(p *health.Peer) { p.Returned = timeOf(128) }) }
 	rows[chain.Slot]{
+		"after an unheard member started":   {all(unheard("c"), startedAt(112, "c")), 112 + coldStartSlots},
+		"after an absent member was back":   {returns, 128 + coldStartSlots},
 		"after a majority was back":         {unchanged, 110 + coldStartSlots},
 		"after the lease":                   {func(c *scene) { c.s.Lease.Last = 120 }, 120 + coldStartSlots},
 		"after the candidate's node was up": {nodeSince("b", 125), 125 + coldStartSlots},

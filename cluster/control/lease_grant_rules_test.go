@@ -57,7 +57,7 @@ func TestEachLeaseRuleDecidesItsCase(t *testing.T) {
 func TestWhoGetsAnExpiredLease(t *testing.T) {
 	leads := func(id string) func(*scene) { return func(c *scene) { c.in.leader = id } }
 	elected := func(c *scene) { c.in.since, c.in.offsets = c.slot, map[string]time.Duration{"b": 0} }
-	restartedWithoutC := all(startedAt(108, "a", "b", "c"), unheard("c"))
+	restartedWithoutC := all(startedAt(108, "a", "b"), unheard("c"))
 	rows[string]{
 		"a standby":                     {unchanged, "grant to b"},
 		"not the leader":                {leads("b"), "grant to c"},

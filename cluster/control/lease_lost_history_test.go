@@ -55,6 +55,9 @@ func TestARestartWithoutAMemberOutwaitsItsLease(t *testing.T) {
 		t.Errorf("with all members: got a grant from slot %d, want %d", got, end-8)
 	}
 	delete(peers, "c")
+	absent := s.Members["c"]
+	absent.Started = chain.Slot(50).UnixMilli()
+	s.Members["c"] = absent
 	got := [3]chain.Slot{firstSlot(end, false), firstSlot(end+1, false), firstSlot(end-8, true)}
 	if want := [3]chain.Slot{0, end + 1, end + 1}; got != want {
 		t.Errorf("during the wait, after it, and by a takeover: got grants from the slots %v, want %v", got, want)
