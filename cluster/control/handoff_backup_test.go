@@ -21,7 +21,7 @@ func TestAHandoffSparesABackup(t *testing.T) {
 	if got := Rank(s, peers, now, false)[1].ID; got != "c" {
 		t.Errorf("an operation's handoff: got %q, want c", got)
 	}
-	if got := rankBy(s, peers, now, false, Unfit, "")[1].ID; got != "b" {
+	if got := rankBy(s, peers, now, false, Unfit, "", recentLosses(s))[1].ID; got != "b" {
 		t.Errorf("a failover: got %q, want b, which has lost no slot", got)
 	}
 }

@@ -65,7 +65,7 @@ func planScheduledHandoff(
 		return fsm.FireHandoff{ID: id, Skip: h.To + " was already the holder"}, true
 	case reason != "":
 		reason += " was under way"
-	case vacant(s, chain.SlotAt(now.UnixMilli())) && !start.Vacant:
+	case vacant(s, slotAt(now)) && !start.Vacant:
 		reason = "no member could sign"
 	case s.Lease.Open() && now.Sub(timeOf(s.Lease.First)) < Fresh: // after an outage, the first block makes all reports outdated
 		reason = "the lease had only just moved"

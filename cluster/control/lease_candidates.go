@@ -93,10 +93,10 @@ func leaseCandidates(in leaseInput, unfit unfitReason) []Candidate {
 		byTrueHead := func(s *fsm.State, id string, _ health.Peer, best chain.Slot, now time.Time, planned bool) string {
 			return unfit(s, id, in.peers[id], best, now, planned)
 		}
-		list := rankBy(s, withoutOwnBlocks(s, in.peers, l.Holder), in.at, false, byTrueHead, leader)
+		list := rankBy(s, withoutOwnBlocks(s, in.peers, l.Holder), in.at, false, byTrueHead, leader, recentLosses(s))
 		return silentHolderLast(list, l.Holder)
 	}
-	return rankBy(s, withoutUndelivered(s, in.peers), in.at, false, unfit, leader)
+	return rankBy(s, withoutUndelivered(s, in.peers), in.at, false, unfit, leader, recentLosses(s))
 }
 
 // silentHolderLast ranks a holder that let its lease expire after the other fit candidates. A leader was available for

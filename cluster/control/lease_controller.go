@@ -66,7 +66,7 @@ func (m *Manager) leaseInput(s *fsm.State) leaseInput {
 	in.ahead, in.skew, _ = m.clocks.status(in.at)
 	in.offsets = m.clocks.offsets(in.ahead)
 	in.clockUnchecked = len(in.offsets) == 0 && m.cluster.HasOtherVoters()
-	in.now = chain.SlotAt(in.at.UnixMilli())
+	in.now = slotAt(in.at)
 	in.mayExtend = !overdue(in, time.Time{})
 	in.quorumSince = slotAt(m.cluster.QuorumSince())
 	in.jumped = m.jumped() // call only after reading the clock

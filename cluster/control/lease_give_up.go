@@ -101,7 +101,7 @@ type giveUp struct {
 // does not exclude a member, since the health check of a restore waits for the node's first blocks.
 func giveUpCandidate(in leaseInput) (id, reason string) {
 	s := in.state
-	list := rankBy(s, in.peers, in.at, true, unhealthyReason, "")
+	list := rankBy(s, in.peers, in.at, true, unhealthyReason, "", recentLosses(s))
 	list = slices.DeleteFunc(list, func(c Candidate) bool {
 		if in.giveUp.member != "" {
 			return c.ID != in.giveUp.member

@@ -127,15 +127,15 @@ func (m *Manager) observeClocks(peers map[string]health.Peer) {
 // planClock returns why a leader should give up the leadership because of its clock, or "". ahead and wrong are results
 // of clocks.status.
 func planClock(s *fsm.State, now time.Time, ahead time.Duration, wrong, jumped bool) string {
-	trueSlot := chain.SlotAt(now.Add(-ahead).UnixMilli())
+	trueSlot := slotAt(now.Add(-ahead))
 	switch {
 	case jumped: // its process is about to stop
 		return "the clock jumped"
 	case wrong:
 		return "the clock is off"
-	case ahead.Abs() > maxOffset && (!s.Lease.Open() || trueSlot > s.Lease.Last): // it cannot grant the lease, so another leader has to
+	case ahead.Abs() > maxOffset && vacant(s, trueSlot): // it cannot grant the lease, so another leader has to
 		return "the clock is off and no member holds the lease"
-	case trueSlot+chain.Slot(s.Cluster.Slots)+aheadSlots > chain.SlotAt(now.UnixMilli())+fsm.MaxLease:
+	case trueSlot+chain.Slot(s.Cluster.Slots)+aheadSlots > slotAt(now)+fsm.MaxLease:
 		return "the clock is so far behind that it shortens the holder's lease" // see Admit
 	}
 	return ""

@@ -41,7 +41,7 @@ const (
 // holder). While the holder's new version or configuration is unproven, members without that change are preferred over
 // all others.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
-	return rankWith(s, peers, now, planned, Unfit, "", lossesForHandoff(s))
+	return rankBy(s, peers, now, planned, Unfit, "", lossesForHandoff(s))
 }
 
 // lossesForHandoff is recentLosses, except that a member with a backup or restore counts as having lost the most. Those
@@ -63,13 +63,9 @@ func lossesForHandoff(s *fsm.State) map[string]int {
 // unfitReason returns why a member cannot get the lease, or "".
 type unfitReason func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
 
-// rankBy is Rank for a failover, with a custom fitness check. The leader, if given, comes last among members of equal
-// priority [L14].
-func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string) []Candidate {
-	return rankWith(s, peers, now, planned, unfit, leader, recentLosses(s))
-}
-
-func rankWith(
+// rankBy is Rank with a custom fitness check, and the slots that count as lost by each member. The leader, if given,
+// comes last among members of equal priority [L14].
+func rankBy(
 	s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string,
 	lost map[string]int,
 ) []Candidate {
