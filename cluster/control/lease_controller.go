@@ -62,7 +62,7 @@ func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 
 func (m *Manager) leaseInput(s *fsm.State) leaseInput {
 	in := leaseInput{state: s, peers: m.cluster.Peers(), at: m.now(), chainMayExist: m.chainMayExist}
-	m.observeClocks(in.peers) // measure the clocks from every report that planLease uses
+	m.clocks.observe(in.peers, m.id, in.at) // measure the clocks from every report that planLease uses
 	in.ahead, in.skew, _ = m.clocks.status(in.at)
 	in.offsets = m.clocks.offsets(in.ahead)
 	in.clockUnchecked = len(in.offsets) == 0 && m.cluster.HasOtherVoters()

@@ -148,7 +148,7 @@ func TestAHolderWhoseClockStaysOffReleases(t *testing.T) {
 			reports(id, func(r *health.Report) { r.At += 2000 })(c)
 		}
 		follows(slot-1, slot, slot-1)(c)
-		c.observeClocks(c.peers)
+		c.clocks.observe(c.peers, c.id, c.now())
 		c.reconcile(t, &releaseController{Manager: c.Manager})
 	}
 	if c.logged("ms off the median") == 0 {

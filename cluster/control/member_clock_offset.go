@@ -32,19 +32,18 @@ type memberClock struct {
 	offsets     []time.Duration
 }
 
-// observe adds the other live members' newest reports.
-func (k *clocks) observe(peers map[string]health.Peer, now time.Time) {
+// observe adds the newest reports of the live members other than self.
+func (k *clocks) observe(peers map[string]health.Peer, self string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.members == nil {
 		k.members = map[string]*memberClock{}
 	}
-	for id := range k.members {
-		if _, ok := peers[id]; !ok {
-			delete(k.members, id)
-		}
-	}
+	maps.DeleteFunc(k.members, func(id string, _ *memberClock) bool { return !peers[id].Alive })
 	for id, p := range peers {
+		if id == self || !p.Alive || p.Report.At == 0 {
+			continue
+		}
 		m := k.members[id]
 		if m == nil || m.incarnation != p.Report.Incarnation { // a restart may have fixed the clock, so drop the old offsets
 			m = &memberClock{incarnation: p.Report.Incarnation}
@@ -116,12 +115,6 @@ func (m *Manager) clockOff() bool {
 func (m *Manager) ClockSkew() (off bool, apart time.Duration) {
 	_, apart, _ = m.clocks.status(m.now())
 	return m.clockOff(), apart
-}
-
-func (m *Manager) observeClocks(peers map[string]health.Peer) {
-	seen := maps.Clone(peers)
-	maps.DeleteFunc(seen, func(id string, p health.Peer) bool { return id == m.id || !p.Alive || p.Report.At == 0 })
-	m.clocks.observe(seen, m.now())
 }
 
 // planClock returns why a leader should give up the leadership because of its clock, or "". ahead and wrong are results

@@ -56,7 +56,7 @@ func TestAWrongClockEndsNothing(t *testing.T) {
 		g := newGroup(s, peers)
 		m := newMachine(t, g, "a", incA)
 		m.now = func() time.Time { return testNow.Add(off) }
-		m.clocks.observe(map[string]health.Peer{"b": clockReport(incB, 1, -off), "c": clockReport(incC, 1, -off)}, testNow)
+		m.clocks.observe(map[string]health.Peer{"b": clockReport(incB, 1, -off), "c": clockReport(incC, 1, -off)}, "a", testNow)
 		m.reconcile(t, &handoffLeader{m.Manager})
 		if got := len(g.Log) > 0; got != (off == 0) {
 			t.Errorf("%s ahead: %+v", off, g.Log)
@@ -75,7 +75,7 @@ func TestClocks(t *testing.T) {
 		for id, o := range offsets {
 			seen[id] = clockReport(life, beat, o)
 		}
-		k.observe(seen, now)
+		k.observe(seen, "a", now)
 	}
 	say(map[string]time.Duration{"b": -2 * time.Millisecond, "c": 3 * time.Millisecond})
 	say(map[string]time.Duration{"b": -505 * time.Millisecond, "c": -502 * time.Millisecond}) // all reports were read late
@@ -135,5 +135,5 @@ func TestARestartedClockIsJudgedAtOnce(t *testing.T) {
 
 // clockReport returns a report that shows its sender's clock to be ahead by an offset.
 func clockReport(incarnation string, at int64, offset time.Duration) health.Peer {
-	return health.Peer{Report: health.Report{Incarnation: incarnation, At: at}, Seen: time.UnixMilli(at).Add(-offset)}
+	return health.Peer{Alive: true, Report: health.Report{Incarnation: incarnation, At: at}, Seen: time.UnixMilli(at).Add(-offset)}
 }

@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -130,15 +129,7 @@ func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
 
 // BestHead returns the newest head among the live members whose nodes are running and not forked. A node behind it must
 // not get the lease.
-func BestHead(s *fsm.State, peers map[string]health.Peer) chain.Slot {
-	var best chain.Slot
-	for id := range s.Members {
-		if p := peers[id]; runsOurChain(s, p) {
-			best = max(best, p.Report.Head.Slot)
-		}
-	}
-	return best
-}
+func BestHead(s *fsm.State, peers map[string]health.Peer) chain.Slot { return OthersHead(s, peers, "") }
 
 // runsOurChain reports whether a live member's node is running, and is not known to be on another chain or a fork.
 func runsOurChain(s *fsm.State, p health.Peer) bool {
@@ -147,10 +138,13 @@ func runsOurChain(s *fsm.State, p health.Peer) bool {
 }
 
 // OthersHead returns the newest head among the other live members.
-func OthersHead(s *fsm.State, peers map[string]health.Peer, self string) chain.Slot {
-	others := maps.Clone(peers)
-	delete(others, self)
-	return BestHead(s, others)
+func OthersHead(s *fsm.State, peers map[string]health.Peer, self string) (best chain.Slot) {
+	for id := range s.Members {
+		if p := peers[id]; id != self && runsOurChain(s, p) {
+			best = max(best, p.Report.Head.Slot)
+		}
+	}
+	return best
 }
 
 // Unfit returns why a member cannot get the lease, or "".

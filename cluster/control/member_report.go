@@ -32,7 +32,7 @@ func (*reportController) Name() string { return "report" }
 
 // Reconcile publishes a report once a slot, and immediately after a change that affects the others' decisions.
 func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Duration, error) {
-	c.observeClocks(c.cluster.Peers())
+	c.clocks.observe(c.cluster.Peers(), c.id, c.now())
 	now := c.slotNow()
 	if c.node != nil && now != c.slot {
 		c.updateIsolation(s, now)
