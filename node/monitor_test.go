@@ -290,7 +290,7 @@ func TestMonitorSeesAStall(t *testing.T) {
 	}
 	pass(5 * time.Second)
 	v = b.until("stalled", func(v *View) bool { return v.Stalled })
-	if v.Healthy || v.Reason != "unpaused, but the head is stuck at #3" {
+	if !v.Healthy { // whether to give the lease up for it is the holder's decision
 		t.Errorf("%+v", *v)
 	}
 }

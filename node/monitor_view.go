@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -31,7 +30,7 @@ type View struct {
 	PausedKnown bool
 	Paused      bool
 	PausedSince time.Time // when Paused got its current value; zero while unknown
-	Stalled     bool      // unpaused, but it missed StallSlots slots and the head has not moved (fact 12)
+	Stalled     bool      // unpaused, but it missed StallSlots slots and the head has not moved (fact 12); it stays Healthy
 	Stuck       bool      // a request that needs the main thread, or get_info itself, timed out
 	Syncing     bool      // the chain has other producers, and the head is an old block that has just arrived
 
@@ -154,8 +153,6 @@ func (v *View) setHealth(process State) {
 		v.Reason = "HTTP does not answer"
 	case v.Stuck:
 		v.Reason = "the main thread does not answer"
-	case v.Stalled:
-		v.Reason = fmt.Sprintf("unpaused, but the head is stuck at #%d", v.Head.Num)
 	case v.Syncing:
 		v.Reason = "it is syncing: its newest block is from " + time.UnixMilli(v.Head.Slot.UnixMilli()).UTC().Format("2006-01-02 15:04 MST")
 	default:

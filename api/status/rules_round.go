@@ -65,7 +65,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		}
 		due += w.Due
 		nobodySigns := !s.Held() && s.State.Yielded == nil && !signedElsewhere
-		ongoing = nobodySigns || (w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First)
+		ongoing = nobodySigns || (w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && !s.mayBeCuredSince(w))
 		series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed)
 		if w.Missed == 0 {
 			continue
@@ -111,6 +111,18 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 	case burst > burstSlots && ongoing:
 		d.Severity(wire.Critical)
 	}
+}
+
+// mayBeCuredSince reports whether a failover in or after a window may have ended its misses. It has not if the last
+// holder signed nothing, and the present one has no block yet either.
+func (s *Snapshot) mayBeCuredSince(w fsm.Window) bool {
+	l := s.State.Lease
+	var cause fsm.ReleaseCause
+	if past := s.State.Past; len(past) > 0 {
+		cause = past[len(past)-1].Cause
+	}
+	lastSignedNothing := cause == fsm.ReleaseNoBlock || cause == fsm.ReleaseNoSignature
+	return l.First > w.First && (!lastSignedNothing || s.Peers[l.Holder].Report.Confirmed.Slot >= l.First)
 }
 
 // slotsForEdgeCheck returns w.Slots, or "" if the chain has no other producer that could have caused misses at the

@@ -476,6 +476,11 @@ func TestRoundAlerts(t *testing.T) {
 			f.want("warning slots_missed")
 			miss(12, time.Minute)
 			f.want("warning slots_missed") // the lease has moved since
+			f.State.Past = []fsm.Lease{{Released: true, Cause: fsm.ReleaseNoBlock}}
+			f.report(func(r *health.Report) { r.Confirmed = chain.Block{} }, f.State.Lease.Holder)
+			f.want("critical slots_missed") // but only from one node that signs nothing to the next
+			f.report(func(r *health.Report) { r.Confirmed.Slot = f.State.Lease.First }, f.State.Lease.Holder)
+			f.want("warning slots_missed")
 			f.State.Lease.First = f.State.Round.Windows[0].First
 			f.want("critical slots_missed")
 			miss(12, 20*time.Minute)

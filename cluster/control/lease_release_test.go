@@ -85,15 +85,18 @@ func TestAFailureThatAllShareLeavesTheLeaseWhereItIs(t *testing.T) {
 		"but not between windows": {all(atSlot(200+sharedFailureSlots+10), amongOthers), ""},
 		"only another member hears one": {
 			all(dead("b"), releasedIn("b", 80, ""), reports("c", func(r *health.Report) { r.Links = []string{"b"} })), fsm.ReleaseNoBlock},
-		"one failed long ago":        {releasedIn("b", 80, fsm.ReleaseNoBlock), fsm.ReleaseNoBlock},
-		"one failed in another way":  {releasedIn("b", 196, fsm.ReleaseNoSignature), fsm.ReleaseNoBlock},
-		"one has restarted its node": {reports("b", func(r *health.Report) { r.NodeSince = 205 }), fsm.ReleaseNoBlock},
-		"here the signer fails":      {func(c *scene) { c.gate.view.SignerFailed = 209 }, fsm.ReleaseNoSignature},
-		"the holder did sign":        {func(c *scene) { c.gate.view.Given = 203 }, fsm.ReleaseFault},
+		"one failed long ago":               {releasedIn("b", 80, fsm.ReleaseNoBlock), fsm.ReleaseNoBlock},
+		"one failed in another way":         {releasedIn("b", 196, fsm.ReleaseNoSignature), fsm.ReleaseNoBlock},
+		"one has restarted its node":        {reports("b", func(r *health.Report) { r.NodeSince = 205 }), fsm.ReleaseNoBlock},
+		"here the signer fails":             {func(c *scene) { c.gate.view.SignerFailed = 209 }, fsm.ReleaseNoSignature},
+		"its head is stuck, as theirs were": {func(c *scene) { c.node.Info.Stalled = true }, ""},
+		"it is stuck although it signs":     {func(c *scene) { c.node.Info.Stalled, c.gate.view.Given = true, 210 }, fsm.ReleaseFault},
+		"the holder did sign":               {func(c *scene) { c.gate.view.Given = 203 }, fsm.ReleaseFault},
 	}.check(t, base, func(c *scene) fsm.ReleaseCause {
 		in := releaseInput{
-			state: c.s, ours: true, gate: c.gate.view, node: NodeView{State: "running", Healthy: true}, resumed: 200,
-			now: c.slot, at: c.now(), owner: func(slot chain.Slot) (string, bool) {
+			state: c.s, ours: true, gate: c.gate.view, resumed: 200,
+			node: NodeView{State: "running", Healthy: true, Stalled: c.node.Info.Stalled},
+			now:  c.slot, at: c.now(), owner: func(slot chain.Slot) (string, bool) {
 				return c.s.Round.Schedule[slot.Owner(len(c.s.Round.Schedule))], true
 			},
 		}

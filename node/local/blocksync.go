@@ -95,7 +95,7 @@ func (s *blockSync) followFinalBlocks(ctx context.Context) {
 }
 
 // syncFinalBlocks syncs the block log if that may secure a block of ours. complete is false if a final block is left to
-// sync.
+// sync. On error it warns and counts the blocks as synced, since a final block that is not recorded is the greater risk.
 func (s *blockSync) syncFinalBlocks(ctx context.Context) (complete bool) {
 	run, view := s.look()
 	synced := s.lastSynced(run)

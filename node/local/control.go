@@ -42,6 +42,7 @@ func (n *Node) View() control.NodeView {
 		Savanna: v.Savanna, Votes: control.Votes(v.Votes), FinalAt: v.LIBAt, FinalSlot: v.LIBSlot,
 		Refused: control.Refusal{Reason: v.LastNotProducing, At: v.LastNotProducingAt, Others: v.VotePause() > node.OwnVotes},
 	}
+	out.Stalled = v.Stalled
 	out.Unsynced = v.LIB - min(v.LIB, n.blockSync.lastSynced(st.Starts))
 	if !v.Syncing { // an old block's finalizer policy is not the current one
 		out.Voters = v.Voters

@@ -83,7 +83,7 @@ var _ = register(
 		"CompareBool(a.ID == leader, b.ID == leader),\n", "\n", "TestAFailover",
 		"a failover is followed by an election"),
 	inControl(earlyRelease, "holder: bears a failing signer", "lease_release.go",
-		"case in.hasSuccessor && in.gate.SignerFailed", "case false && in.gate.SignerFailed", "TestAnEarlyRelease",
+		"case signerFailed &&", "case false && signerFailed &&", "TestAnEarlyRelease",
 		"a dead signer costs more slots, and a slow one loses some for ever"),
 	inControl(earlyRelease, "holder: bears a frozen node", "lease_release.go",
 		"case in.hasSuccessor && nodeHangs(in):", "case false:", "TestAnEarlyRelease",
