@@ -13,10 +13,10 @@ import (
 // dataFields hold names, codes or settings, which must reach the other members unchanged.
 var dataFields = strings.Fields(`API Account Actor Assignee Backup By Cause Chain ChainID Check Code Config Copies Cron
 	Data DeafAt Digest Dir DisagreesWith End Feature Fence Field Firehose Folder Follows From Hash HeadID Holder ID
-	Incarnation Item Key KeyFile Kind Leader Links Lost Manifest Member Misdialed Name Needs Node OfferedConfig On Operation
-	Outcome Overlay P2P Params Peer Permission Plan Producer Program Raft ReadMode Replaces Repository Role SHA256 Scope
-	Service Signature Slots State Step Subject Table Tag To ToIncarnation Tx Unconfined Unregistered Value Version What
-	When Worker Zone`)
+	Incarnation Item Key KeyFile Kind Leader Links Lost Manifest Member Misdialed Name Needs Node OfferedConfig On
+	Operation Outcome Overlay P2P Params Peer Permission Plan Producer Program Raft ReadMode Replaces Repository Role
+	SHA256 Scope Service Signature Slots State Step Subject Table Tag To ToIncarnation Tx Unconfined Unregistered
+	Value Version What When Worker Zone`)
 
 // CheckFields fails the test for each string field that redact.Fields can reach and that is neither prose nor data.
 func CheckFields(t *testing.T, of reflect.Type) {
