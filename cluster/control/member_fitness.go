@@ -259,7 +259,9 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 // get and release the lease as fast as raft commits.
 func predatesRelease(s *fsm.State, id string, r health.Report) bool {
 	l := s.LastLeaseOf(id)
-	return s.Lease.Released && l.Released && l.Incarnation == r.Incarnation && r.NextEpoch != 0 && r.NextEpoch <= l.Epoch
+	releasedByThisProcess := l.Released && l.Incarnation == r.Incarnation
+	gateWasOpen := r.NextEpoch != 0 && r.NextEpoch <= l.Epoch
+	return s.Lease.Released && releasedByThisProcess && gateWasOpen
 }
 
 // lastSignedSlot returns a lower bound for our last signed slot, from our finished windows and the last handoff.

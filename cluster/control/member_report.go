@@ -56,9 +56,10 @@ func differsMaterially(a, b health.Report) bool {
 		return true // its fitness
 	case a.Sealed != b.Sealed, a.Withheld != b.Withheld, a.Doubled != b.Doubled, (a.Foreign == nil) != (b.Foreign == nil):
 		return true // who signs
+	case a.Epoch != b.Epoch, a.NextEpoch != b.NextEpoch:
+		return true // its lease
 	}
-	return a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Service != b.Service || a.NextEpoch != b.NextEpoch ||
-		a.Epoch != b.Epoch
+	return a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Service != b.Service
 }
 
 // nodePhase is a period in which the node runs and has a head, or does not.
