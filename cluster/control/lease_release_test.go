@@ -29,6 +29,13 @@ func TestAnEarlyRelease(t *testing.T) {
 		{"the signer failed", func(in *releaseInput) { in.at, in.gate.SignerFailed = timeOf(102), 102 }, "signer"},
 		{"with nobody to take over", func(in *releaseInput) { in.hasSuccessor, in.gate.SignerFailed = false, 102 }, ""},
 		{"some slots ago", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 100} }, ""},
+		{"it has signed the next slot", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 102} }, ""},
+		{"it was too slow for its last block", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 103} }, "signer"},
+		{"a stuck head right after the first block", func(in *releaseInput) {
+			in.node.Stalled = true
+			in.gate.Given = 103
+			in.firstSigned = 103
+		}, ""},
 		{"in an earlier epoch", func(in *releaseInput) { in.state.Lease.First, in.gate.SignerFailed = 103, 102 }, ""},
 		{"a stuck node in our window", func(in *releaseInput) { in.node.Healthy = false }, "not healthy"},
 		{"between our windows it gets time", func(in *releaseInput) {
