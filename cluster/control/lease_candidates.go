@@ -25,7 +25,7 @@ func grantToBestCandidate(in leaseInput) leaseDecision {
 	if len(fit) == 0 {
 		return leaseDecision{reason: "no fit candidate: " + UnfitReasons(candidates), cause: LeaseNoCandidate}
 	}
-	if failoverPaused(s, in.at) {
+	if failoverPaused(in) {
 		if !slices.Contains(fit, s.Lease.Holder) {
 			return leaseDecision{reason: "the cluster is in maintenance, so production does not move to a fit standby (" +
 				strings.Join(fit, " ") + "); run roundtable maintenance off, or: roundtable handoff", command: handoffCommand + fit[0]}
@@ -48,9 +48,14 @@ func grantToBestCandidate(in leaseInput) leaseDecision {
 
 // failoverPaused reports whether the cluster's maintenance keeps the lease with its last holder. A clean stop is an
 // operator's request to move production, and it still stands if the holder could only release the lease.
-func failoverPaused(s *fsm.State, now time.Time) bool {
+func failoverPaused(in leaseInput) bool {
+	s := in.state
 	l := s.Lease
-	return s.Cluster.Maintenance && l.Epoch > 0 && l.Cause != fsm.ReleaseStop && !fsm.ExcludedByHardFork(s, l.Holder, now.UnixMilli())
+	stopped := l.Cause == fsm.ReleaseStop
+	if l.Released && l.Cause == "" { // the cluster is not finalized, so only the holder's last report can tell
+		stopped = in.peers[l.Holder].Report.Leaving
+	}
+	return s.Cluster.Maintenance && l.Epoch > 0 && !stopped && !fsm.ExcludedByHardFork(s, l.Holder, in.at.UnixMilli())
 }
 
 // bestCandidates ranks the members by the strictest fitness check that any of them passes, or by the first if all fail.

@@ -127,6 +127,8 @@ func TestAStoppingHolderHandsOverInMaintenance(t *testing.T) {
 // The holder's handoff may have failed.
 func TestALeaseThatACleanStopReleasedMovesInMaintenance(t *testing.T) {
 	leaving := func(c *scene) { c.s.Lease.Cause = fsm.ReleaseStop }
+	failed := func(c *scene) { c.s.Lease.Cause = fsm.ReleaseFault }
+	reportsStop := reports("a", func(r *health.Report) { r.Leaving = true })
 	excluded := func(id string) func(*scene) { return record(id, func(m *fsm.Member) { m.Maintenance = true }) }
 	base := all(atSlot(110), nodeOf("a", "stopped"), func(c *scene) { c.s.Cluster.Maintenance = true })
 	rows[string]{
@@ -136,7 +138,8 @@ func TestALeaseThatACleanStopReleasedMovesInMaintenance(t *testing.T) {
 		"both are":                    {all(leaseReleased, leaving, excluded("b"), excluded("c")), "no fit candidate"},
 		"only its node has failed":    {leaseReleased, "the cluster is in maintenance"},
 		"it has released nothing":     {dead("a"), "the cluster is in maintenance"},
-		"it stops after a fault":      {all(leaseReleased, reports("a", func(r *health.Report) { r.Leaving = true })), "the cluster is in maintenance"},
+		"it stops after a fault":      {all(leaseReleased, failed, reportsStop), "the cluster is in maintenance"},
+		"the log records no causes":   {all(leaseReleased, reportsStop), "grant to b"},
 	}.check(t, base, leaseOutcome)
 }
 
