@@ -19,6 +19,9 @@ type Overview struct {
 	Members     []Member    `json:"members"`
 	Operations  []Operation `json:"operations"` // running operations only
 
+	// Production is the one answer to whether the cluster produces. An older manager omits it.
+	Production Production `json:"production,omitzero"`
+
 	// Standing says what limits the responding member's knowledge. It is empty otherwise.
 	Standing string `json:"standing,omitempty"`
 
