@@ -1772,6 +1772,7 @@ components:
         version: {type: string, description: Roundtable version}
         node_version: {type: string, description: nodeos version}
         backup: {$ref: "#/components/schemas/MemberBackup"}
+        configured_peers: {$ref: "#/components/schemas/ConfiguredPeers"}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
         api: {type: string, description: "URL of its API"}
         raft: {type: string}
@@ -2716,6 +2717,20 @@ components:
         keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
+    ConfiguredPeers:
+      type: object
+      description: The `p2p-peer-address` entries of a member's node; absent for a witness, and if the member has not reported them
+      required: [groups]
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/PeerGroup"}, description: "One for each state that a peer is in, worst first"}
+    PeerGroup:
+      type: object
+      description: The configured peers that are in one state
+      required: [state, addresses]
+      properties:
+        state: {type: string, enum: [down, unstable, unknown, connecting, connected, self]}
+        addresses: {type: array, items: {type: string}, description: "As configured, sorted"}
+        omitted: {type: integer, description: How many more there are; a member reports up to 50 for each state}
     MemberBackup:
       type: object
       description: Where a member can store and read backups; absent if it has reported no repository

@@ -50,6 +50,8 @@ type Member struct {
 	Started       string  `json:"started"`
 	Home          *Home   `json:"home,omitempty"` // omitted until the member reports one
 
+	ConfiguredPeers *ConfiguredPeers `json:"configured_peers,omitempty"` // omitted for a witness, and if they are unknown
+
 	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps no history
 
 	Backup *MemberBackup `json:"backup,omitempty"` // omitted if it has reported no backup repository
@@ -61,6 +63,28 @@ type Member struct {
 	// describes the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
+}
+
+// Values of PeerGroup.State.
+const (
+	PeerDown       = "down"
+	PeerUnstable   = "unstable" // it keeps losing its connection, and may have one at this moment
+	PeerUnknown    = "unknown"
+	PeerConnecting = "connecting" // the node has just started, and its first attempt has not ended
+	PeerConnected  = "connected"  // whichever side has dialed
+	PeerSelf       = "self"       // the node's own address
+)
+
+// ConfiguredPeers are the p2p-peer-address entries of a member's node.
+type ConfiguredPeers struct {
+	Groups []PeerGroup `json:"groups"` // one for each state that a peer is in, worst first
+}
+
+// PeerGroup has the configured peers that are in one state.
+type PeerGroup struct {
+	State     string   `json:"state"`
+	Addresses []string `json:"addresses"`         // as configured, sorted
+	Omitted   int      `json:"omitted,omitempty"` // how many more there are than a report has room for
 }
 
 // MemberBackup says where a member can store and read backups.

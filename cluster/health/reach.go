@@ -11,6 +11,9 @@ type Connectivity struct {
 	// Node identifies its node's advertised p2p address, so that other members can recognize it among their peers.
 	Node  uint32 `json:"n,omitempty"`
 	Links *Links `json:"l,omitempty"` // nil: unknown
+	// Configured has its node's p2p-peer-address entries. Their states hold only along with Links. nil: it has no node,
+	// or its release predates this field.
+	Configured []PeerGroup `json:"pg,omitzero"`
 
 	// Settings is derived from secrets, so it must never reach the API or a log. It is nil if unknown.
 	Settings *sharedconf.Summary `json:"s,omitempty"`
@@ -31,4 +34,11 @@ type Links struct {
 	Misdialed string `json:"d,omitempty"`
 
 	Full int `json:"f,omitempty"` // its max-clients, if it has recently had that many incoming peers
+}
+
+// PeerGroup has a node's configured p2p peers that are in one state. It converts to wire.PeerGroup.
+type PeerGroup struct {
+	State     string   `json:"s"`
+	Addresses []string `json:"a"`
+	Omitted   int      `json:"o,omitempty"`
 }
