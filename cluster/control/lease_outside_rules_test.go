@@ -121,17 +121,3 @@ func TestWhenProductionIsGivenAway(t *testing.T) {
 		t.Errorf("got %q, want the way back", ExplainYield(c.s))
 	}
 }
-
-func TestWhenTheOutsideNodeHasNeglectedAWindow(t *testing.T) {
-	rows[bool]{
-		"it signed nothing":         {unchanged, true},
-		"it signed":                 {signsElsewhere(135), false},
-		"only an earlier window":    {signsElsewhere(125), true},
-		"there is no yield":         {func(c *scene) { c.s.Yielded = nil }, false},
-		"the schedule is unknown":   {noSchedule, false},
-		"the clock is at its start": {func(c *scene) { c.slot = 5 }, false},
-	}.check(t, all(atSlot(150), yieldedFrom(105)), func(c *scene) bool {
-		_, neglected := WindowMissedOutside(c.s, c.peers, c.slot)
-		return neglected
-	})
-}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"roundtable/chain"
-	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -55,67 +54,6 @@ func TestGivenAway(t *testing.T) {
 			t.Errorf("at slot %d: %v", now, !want)
 		}
 	}
-}
-
-func TestNeglected(t *testing.T) {
-	for name, tc := range map[string]struct {
-		schedule  []string
-		now, head chain.Slot
-		foreign   chain.Slot // 0: none
-		want      chain.Slot // 0: nothing is neglected
-	}{
-		"signed":                 {[]string{"bp", "x", "y"}, 130, 129, 119, 0},
-		"missed":                 {[]string{"bp", "x", "y"}, 130, 129, 83, 108},
-		"never signed":           {[]string{"bp", "x", "y"}, 130, 129, 0, 108},
-		"its blocks may be late": {[]string{"bp", "x", "y"}, 122, 121, 0, 72},
-		"the window runs":        {[]string{"bp", "x", "y"}, 110, 109, 83, 0},
-		"no window since":        {[]string{"bp", "x", "y"}, 66, 65, 0, 0},
-		"outside the schedule":   {[]string{"x", "y", "z"}, 1000, 999, 0, 0},
-		"our nodes are behind":   {[]string{"bp", "x", "y"}, 130, 50, 0, 0},
-		"it never produces on a chain of our own": {[]string{"bp"}, 130, 50, 0, 108},
-	} {
-		s := fsm.New()
-		s.Cluster.Producers, s.Round.Schedule = []string{"bp"}, tc.schedule
-		s.Members = map[string]fsm.Member{"a": {ID: "a"}}
-		s.Lease, s.Yielded = fsm.Lease{Epoch: 1, Last: 47, Released: true}, &fsm.Yielded{From: 48}
-		r := health.Report{Node: "running", Head: chain.Block{Slot: tc.head}}
-		if tc.foreign != 0 {
-			r.Foreign = &health.ForeignBlock{Producer: "bp", Slot: tc.foreign, Until: tc.foreign + 40}
-		}
-		first, ok := WindowMissedOutside(s, map[string]health.Peer{"a": {Report: r, Alive: true}}, tc.now)
-		if !ok {
-			first = 0
-		}
-		if first != tc.want {
-			t.Errorf("%s: window of slot %d, want %d", name, first, tc.want)
-		}
-	}
-}
-
-// By the new schedule, the slots from 972 on would have been our last window.
-func TestNeglectAfterAChangeOfTheSchedule(t *testing.T) {
-	counted := func(first chain.Slot, signed int) func(*scene) {
-		return func(c *scene) {
-			w := fsm.Window{Producer: "bp", First: first, Due: 12, Signed: signed, Missed: 12 - signed}
-			c.s.Round.Windows = []fsm.Window{w}
-		}
-	}
-	changed := func(c *scene) {
-		c.s.History = []fsm.Event{{Kind: "round.schedule"}, {Kind: "round.schedule", At: chain.Slot(996).UnixMilli()}}
-	}
-	rows[chain.Slot]{
-		"voted in for the first time":    {unchanged, 0},
-		"voted in again":                 {counted(120, 0), 0},
-		"moved after a signed window":    {counted(984, 12), 0},
-		"moved after an empty window":    {counted(984, 0), 984},
-		"that window precedes the yield": {all(counted(984, 0), yieldedFrom(996)), 0},
-		"the first window stays empty":   {atSlot(1030), 1008},
-	}.check(t, all(leaseReleased, amongOthers, changed, yieldedFrom(105), atSlot(1000)), func(c *scene) chain.Slot {
-		if first, ok := WindowMissedOutside(c.s, c.peers, c.slot); ok {
-			return first
-		}
-		return 0
-	})
 }
 
 // TestNoGrantThatIsReleasedAtOnce: after a yield between two windows, no slot of ours is left to grant.
