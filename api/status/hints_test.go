@@ -116,7 +116,7 @@ func TestTakeoverIsNotOfferedWhileAnotherNodeRuns(t *testing.T) {
 		},
 		"a yield to a node that missed our window": func(f *fixture) {
 			f.State.Lease.First, f.State.Lease.Last, f.State.Lease.Released = slotNow-80, slotNow-61, true
-			f.apply(fsm.Yield{From: slotNow - 60})
+			f.apply(fsm.Yield{From: slotNow - 60}, window(slotNow.WindowFirst()-12, 12))
 		},
 		"a vacant lease": func(f *fixture) {
 			f.lead("b")

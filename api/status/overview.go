@@ -14,6 +14,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 		Alarms: []string{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{},
 		FinalizerKeys: map[string][]string{}, Finality: new(s.Finality()), Jobs: s.jobSummary(),
 	}
+	o.Production = s.Production()
 	o.Standing = s.Standing()
 	o.NoProducer, o.Serving = s.NoProducer(), s.Serving()
 	o.Handoffs, o.HostLosses = plannedHandoffs(s.State), s.HostLosses()

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -38,8 +39,9 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 		CountedSince:   wire.FormatMillis(s.countedSince(hours)),
 		ConfirmedUntil: FormatSlot(s.outsideAPIResults().Confirmed),
 	}
+	answer := s.judge()
 	for _, name := range s.State.Cluster.Producers {
-		r.Producers = append(r.Producers, s.producer(name))
+		r.Producers = append(r.Producers, s.producer(name, answer))
 	}
 	for _, w := range slices.Backward(s.windows()) {
 		r.Due += w.Due
@@ -60,11 +62,15 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 }
 
 // producer returns the state of one of our producers. The stored state reflects only the schedule, so it is overridden
-// when no member may sign.
-func (s *Snapshot) producer(name string) wire.ProducerRound {
+// by the verdict, and when no member may sign.
+func (s *Snapshot) producer(name string, answer production.Answer) wire.ProducerRound {
 	p, known := s.State.Round.Producers[name]
 	switch {
-	case !known, (s.Leaderless() || s.stateIsStale()) && !s.Held(): // without a leader the stored state is not updated
+	case slices.Contains(answer.Out, name):
+		p.State = fsm.NotProducing
+	case !known, answer.Unseen && p.InSchedule:
+		p.State = fsm.Unknown
+	case (s.Leaderless() || s.stateIsStale()) && !s.Held(): // without a leader the stored state is not updated
 		p.State = fsm.Unknown
 	case p.State == fsm.ProducingNow && !s.Held():
 		p.State = fsm.NotProducing

@@ -22,8 +22,9 @@ func TestALostChain(t *testing.T) {
 			f.report(isolate, "a", "b", "c")
 			f.report(func(r *health.Report) { r.Outside = outside }, "w")
 			f.want("critical chain_lost: *" + cause)
-			if ok, _ := f.Vitals(); ok || f.Round().Windows[0].Unconfirmed != unconfirmed {
-				f.Errorf("heartbeat %v, window %+v", ok, f.Round().Windows[0])
+			f.wantVitals("lost the chain")
+			if w := f.Round().Windows[0]; w.Unconfirmed != unconfirmed {
+				f.Errorf("got the window %+v, want unconfirmed %v", w, unconfirmed)
 			}
 		}
 	}

@@ -70,8 +70,10 @@ func TestVitals(t *testing.T) {
 		},
 		"nobody counts": func(f *fixture) {
 			f.OwnCount, f.State.History = control.OwnCount{}, nil
-			f.State.Round.Windows = []fsm.Window{window(slotNow.WindowFirst()-48, 0).Window}
-			f.wantVitals("not being counted")
+			f.State.Round.Windows = []fsm.Window{window(slotNow.WindowFirst()-60, 0).Window}
+			f.State.Lease.First = slotNow - 60
+			f.report(func(r *health.Report) { r.Signed.Slot = slotNow }, "a")
+			f.wantVitals("no recent block of ours")
 		},
 		"between two windows of 21 producers": func(f *fixture) {
 			f.amongOthers(20, 0)
@@ -83,11 +85,15 @@ func TestVitals(t *testing.T) {
 		},
 		"half of the last window is missing": func(f *fixture) {
 			f.amongOthers(20, 6)
-			f.wantVitals("alice missed 6 of the 12 slots")
+			f.wantVitals("")
+		},
+		"the last window is empty": func(f *fixture) {
+			f.amongOthers(20, 12)
+			f.wantVitals("not producing: 12 slots were missed")
 		},
 		"back in the schedule, with only an old window": func(f *fixture) {
 			f.amongOthers(1000, 0)
-			f.wantVitals("alice has not finished a window")
+			f.wantVitals("no recent block of ours")
 		},
 		"outside the schedule": func(f *fixture) {
 			f.schedule(fsm.NotProducing, "bob")

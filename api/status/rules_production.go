@@ -108,8 +108,8 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
 		timeText(from)).Since(from)
-	if first, ok := control.WindowMissedOutside(s.State, s.Peers, s.slot()); ok {
-		d.Detail(", and it signed nothing in our window at %s", timeText(first.UnixMilli())).
+	if a := s.judge(); a.Verdict == wire.VerdictOut && a.LastMissed >= y.From {
+		d.Detail(", and it has missed our slots since %s", timeText(max(a.Since, y.From).UnixMilli())).
 			Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
 		return
 	}

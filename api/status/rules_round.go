@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	burstPeriod         = 10 * time.Minute
-	burstSlots          = 24               // more misses within burstPeriod are critical; a failover costs fewer
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // the gate's reason for refusing a slot beyond its lease
@@ -49,23 +47,25 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 	}
 }
 
-// checkMissedSlots reports the last hour's missed slots. Routine losses are only informational.
+// checkMissedSlots reports the last hour's missed slots. Routine losses are only informational, and an outage is
+// critical.
 func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
-	var due, missed, burst, atStart, atEnd int
+	var due, missed, atStart, atEnd int
 	var first, last int64                    // start times of the first and last windows with misses
 	series := map[string]health.LossSeries{} // by producer
 	history := func() []*incident { return known.of(s.State.History) }
 	urgent := false
-	ongoing := false
-	signedElsewhere := s.signedWithoutQuorum()
-	for _, w := range s.windows() {
+	windows := s.windows()
+	out := s.judge().Verdict == wire.VerdictOut
+	if out {
+		windows = s.withUncountedMisses(windows)
+	}
+	for _, w := range windows {
 		at := w.First.UnixMilli()
 		if s.age(at) >= recentPeriod {
 			continue
 		}
 		due += w.Due
-		nobodySigns := !s.Held() && s.State.Yielded == nil && !signedElsewhere
-		ongoing = nobodySigns || (w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && !s.mayBeCuredSince(w))
 		series[w.Producer] = series[w.Producer].Add(s.slotsForEdgeCheck(w), w.Missed)
 		if w.Missed == 0 {
 			continue
@@ -73,9 +73,6 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		first = cmp.Or(first, at)
 		last = at
 		missed += w.Missed
-		if s.age(at) < burstPeriod {
-			burst += w.Missed
-		}
 		ownFault := s.failedDuring(w, history())
 		urgent = urgent || (s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary()))
 		if start, end := health.LostAtEdges(s.slotsForEdgeCheck(w)); !ownFault {
@@ -106,29 +103,35 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts, known *incidentCache) {
 		d.Detail("; %d at the end of a window, as happens when the next producer gets our blocks late", atEnd)
 	}
 	switch {
+	case out:
+		d.Severity(wire.Critical)
 	case !urgent:
 		d.Severity(wire.Info)
-	case burst > burstSlots && ongoing:
-		d.Severity(wire.Critical)
 	}
 }
 
-// mayBeCuredSince reports whether a failover in or after a window may have ended its misses. It has not if the last
-// holder signed nothing, and the present one has no block yet either.
-func (s *Snapshot) mayBeCuredSince(w fsm.Window) bool {
-	l := s.State.Lease
-	var cause fsm.ReleaseCause
-	if past := s.State.Past; len(past) > 0 {
-		cause = past[len(past)-1].Cause
+// withUncountedMisses adds the windows whose marks show misses, but that nobody has counted yet. Without a node, nobody
+// will.
+func (s *Snapshot) withUncountedMisses(counted []fsm.Window) []fsm.Window {
+	all := slices.Clone(counted)
+	for _, m := range s.productionMarks() {
+		w := fsm.Window{Producer: m.Account, First: m.First, Slots: m.Slots}
+		w.Missed = strings.Count(m.Slots, "m")
+		w.Due = w.Missed + strings.Count(m.Slots, "s")
+		switch i, found := slices.BinarySearchFunc(all, w, byFirstSlot); {
+		case found && w.Missed > all[i].Missed:
+			all[i] = w
+		case !found && w.Missed > 0:
+			all = slices.Insert(all, i, w)
+		}
 	}
-	lastSignedNothing := cause == fsm.ReleaseNoBlock || cause == fsm.ReleaseNoSignature
-	return l.First > w.First && (!lastSignedNothing || s.Peers[l.Holder].Report.Confirmed.Slot >= l.First)
+	return all
 }
 
 // slotsForEdgeCheck returns w.Slots, or "" if the chain has no other producer that could have caused misses at the
 // start or end of the window.
 func (s *Snapshot) slotsForEdgeCheck(w fsm.Window) string {
-	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
+	if s.gapless() {
 		return ""
 	}
 	return w.Slots
@@ -203,9 +206,15 @@ func (s *Snapshot) costliestIncident(history []*incident, first int64) incident 
 	return worst
 }
 
+// checkUncountedSlots reports that counting has stopped. That is critical once it hides whether this cluster produces.
 func (s *Snapshot) checkUncountedSlots(alerts *Alerts) {
-	if first, ok := s.UncountedSince(); ok {
-		alerts.Add(wire.AlertSlotsNotCounted, "our slots have not been counted since %s", timeText(first.UnixMilli())).
-			Detail(": the number of missed slots is unknown").Since(first.UnixMilli())
+	first, stopped := s.UncountedSince()
+	if !stopped {
+		return
+	}
+	d := alerts.Add(wire.AlertSlotsNotCounted, "our slots have not been counted since %s", timeText(first.UnixMilli())).
+		Detail(": the number of missed slots is unknown").Since(first.UnixMilli())
+	if s.State.Yielded == nil && s.judge().Unseen {
+		d.Severity(wire.Critical)
 	}
 }

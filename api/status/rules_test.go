@@ -80,7 +80,8 @@ func TestProductionAlerts(t *testing.T) {
 		},
 		"yielded to a node that misses our window": func(f *fixture) {
 			yield(f, slotNow-50)
-			f.want("warning" + outside + ", and it signed nothing in our window at 2026-11-21 11:59:")
+			f.apply(window(slotNow.WindowFirst()-12, 12))
+			f.want("critical slots_missed", "warning"+outside+", and it has missed our slots since 2026-11-21 11:59:54")
 		},
 		"holder unfit": func(f *fixture) {
 			f.unfit("disk stalled", "a")
@@ -475,14 +476,9 @@ func TestRoundAlerts(t *testing.T) {
 			miss(3, time.Minute)
 			f.want("warning slots_missed")
 			miss(12, time.Minute)
-			f.want("warning slots_missed") // the lease has moved since
-			f.State.Past = []fsm.Lease{{Released: true, Cause: fsm.ReleaseNoBlock}}
-			f.report(func(r *health.Report) { r.Confirmed = chain.Block{} }, f.State.Lease.Holder)
-			f.want("critical slots_missed") // but only from one node that signs nothing to the next
-			f.report(func(r *health.Report) { r.Confirmed.Slot = f.State.Lease.First }, f.State.Lease.Holder)
+			f.want("critical slots_missed") // although the lease has moved since
+			f.apply(window(slotNow.WindowFirst()-12, 0))
 			f.want("warning slots_missed")
-			f.State.Lease.First = f.State.Round.Windows[0].First
-			f.want("critical slots_missed")
 			miss(12, 20*time.Minute)
 			f.want("info slots_missed")
 			miss(3, 7*day)

@@ -63,13 +63,13 @@ func TestAMemberWithoutAQuorumLooksAtTheChain(t *testing.T) {
 		edit   func(*fixture)
 		signed bool
 	}{
-		"signed since the cut":     {ago: 36, marks: whole, signed: true},
-		"no window since the cut":  {ago: 200, marks: whole, signed: true},
-		"signed after a failover":  {ago: 36, marks: "mmmmmmmsssss", signed: true},
-		"a late neighbor":          {ago: 36, marks: "ssssssssssmm", signed: true},
-		"missed":                   {ago: 36, marks: "mmmmmmmmmmmm"},
-		"stopped within a window":  {ago: 36, marks: "sssmmmmmmmmm"},
-		"a window was not counted": {ago: 300, marks: whole},
+		"signed since the cut":    {ago: 36, marks: whole, signed: true},
+		"no window since the cut": {ago: 200, marks: whole, signed: true},
+		"signed after a failover": {ago: 36, marks: "mmmmmmmsssss", signed: true},
+		"a late neighbor":         {ago: 36, marks: "ssssssssssmm", signed: true},
+		"missed":                  {ago: 36, marks: "mmmmmmmmmmmm"},
+		"stopped within a window": {ago: 36, marks: "sssmmmmmmmmm"},
+		"no recent window":        {ago: 1300, marks: whole},
 		"no blocks": {ago: 200, marks: whole, edit: func(f *fixture) {
 			own(f, func(r *health.Report) { r.Head.Slot = slotNow - 100 })
 		}},

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"roundtable/chain"
-	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -51,73 +50,4 @@ func ExplainYield(s *fsm.State) string {
 		return notBegunReason
 	}
 	return fmt.Sprintf("production is with a node outside of this cluster since %s; to take it back, stop that node first, then: roundtable takeover", chain.UTC(s.Yielded.From.UnixMilli()))
-}
-
-// WindowMissedOutside detects an outside node that is not producing. It returns the first slot of our last finished window if
-// production is yielded and the outside node signed nothing in that window.
-func WindowMissedOutside(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
-	schedule := s.Round.Schedule
-	if s.Yielded == nil || len(schedule) == 0 || now < countDelaySlots+chain.WindowSlots {
-		return 0, false
-	}
-	first, scheduled := lastFinishedWindow(s, now)
-	if !scheduled {
-		return 0, false
-	}
-	if first < lastScheduleChange(s) { // that window may have been another producer's
-		return neglectedByCount(s, now)
-	}
-	if first < s.Yielded.From {
-		return 0, false
-	}
-	// If our nodes are behind, they have not seen the window. But if every slot is ours, an idle outside node halts the
-	// chain.
-	if BestHead(s, peers) < first && !chain.Gapless(schedule, s.Cluster.Ours) {
-		return 0, false
-	}
-	newest, _ := foreignBlock(s, peers, now) // slot 0 if there is none
-	return first, newest.Slot < first
-}
-
-// lastFinishedWindow returns the first slot of our last window that can be counted, according to the present schedule;
-// false if there is none.
-func lastFinishedWindow(s *fsm.State, now chain.Slot) (chain.Slot, bool) {
-	first := (now - countDelaySlots).WindowFirst()
-	for range s.Round.Schedule {
-		if first < chain.WindowSlots {
-			break
-		}
-		first -= chain.WindowSlots
-		if ours(s, first) {
-			return first, true
-		}
-	}
-	return 0, false
-}
-
-// lastScheduleChange returns the slot in which the state's schedule replaced another; 0 if the history shows no change.
-func lastScheduleChange(s *fsm.State) (slot chain.Slot) {
-	_, complete := s.RecentHistory()
-	hasPredecessor := !complete
-	for _, e := range s.History {
-		if e.Kind != "round.schedule" {
-			continue
-		}
-		if hasPredecessor {
-			slot = chain.SlotAt(e.At)
-		}
-		hasPredecessor = true
-	}
-	return slot
-}
-
-// neglectedByCount is WindowMissedOutside for the round after a change of the schedule. It judges the last window that
-// was counted, unless that is from an earlier time in the schedule.
-func neglectedByCount(s *fsm.State, now chain.Slot) (first chain.Slot, ok bool) {
-	if len(s.Round.Windows) == 0 {
-		return 0, false
-	}
-	last := s.Round.Windows[len(s.Round.Windows)-1]
-	recent := last.First.WindowLast()+2*roundSlots(s.Round.Schedule)+countDelaySlots >= now
-	return last.First, recent && last.First >= s.Yielded.From && last.Signed == 0
 }

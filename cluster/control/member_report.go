@@ -9,6 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/production"
 	"roundtable/cluster/serving"
 	"roundtable/fsm"
 	"roundtable/internal/netutil"
@@ -36,6 +37,7 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	now := c.slotNow()
 	if c.node != nil && now != c.slot {
 		c.updateIsolation(s, now)
+		c.updateMarks(s, now)
 	}
 	r := c.report(s)
 	gotFinalBlock := s.Lease.Released && missingFinal(s, c.last) && !missingFinal(s, r) // the next grant depends on it
@@ -45,6 +47,15 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 		c.cluster.Publish(r)
 	}
 	return c.untilSlot(now + 1), nil
+}
+
+// updateMarks records what the node's chain says about our latest windows, for this member's reports.
+func (c *reportController) updateMarks(s *fsm.State, now chain.Slot) {
+	n := c.node.View()
+	marks := production.Read(production.Chain{
+		Schedule: n.Schedule, Ours: s.Cluster.Ours, Final: n.FinalSlot, Owner: c.seenBlocks.owner, Blocks: c.node.Signed,
+	}, now)
+	c.marks.Store(&marks)
 }
 
 // differsMaterially reports whether two reports differ, ignoring fields that change with every block.
@@ -146,6 +157,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.Forked = m.forked(s, n)
 	if isolation := m.isolation.Load(); isolation != nil {
 		r.Isolation = *isolation
+	}
+	if marks := m.marks.Load(); marks != nil {
+		r.Marks = *marks
 	}
 	if reserve := m.reserve.Load(); reserve != nil {
 		r.Reserve = *reserve

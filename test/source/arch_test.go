@@ -26,7 +26,7 @@ var layers = []string{
 	"internal docs",
 	"chain",
 	"fsm api/wire api/client",
-	"node backup cluster/health cluster/sharedconf api/public", // engines that know no raft
+	"node backup cluster/health cluster/production cluster/sharedconf api/public", // engines that know no raft
 	"config",
 	"cluster jobs/schedule",
 	"api",
@@ -39,10 +39,11 @@ var layers = []string{
 
 // independent lists the folders that may import less than their layer allows, with all that they may import.
 var independent = map[string]string{
-	"fsm":           "chain",               // it is pure
-	"docs/examples": "api/client api/wire", // as a user's program is
-	"drill/checker": "",                    // a verdict must not depend on the code that it judges
-	"test/baseline": "",
+	"fsm":                "chain",               // it is pure
+	"cluster/production": "chain api/wire",      // likewise
+	"docs/examples":      "api/client api/wire", // as a user's program is
+	"drill/checker":      "",                    // a verdict must not depend on the code that it judges
+	"test/baseline":      "",
 }
 
 // only lists the folders that may use otherwise forbidden imports. Raft: cluster, the drills' reader of raft logs, the baseline that the
