@@ -255,14 +255,16 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, now t
 		events[i] = n.event
 		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
 	}
-	m := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped)
-	m.Text += r.tracker.untrackedNote()
-	send := r.send
+	d := draftOf(l.config, now)
+	d.sender = l.cfg.Self
+	d.dropped = res.dropped
+	d.untracked = r.tracker.untracked
 	if l.cfg.Snapshot != nil {
 		s := l.cfg.Snapshot()
-		m.Production = shorten(headline(s, l.alerts(), saysStill(m, s)), maxHeadline)
-		m.Text, res.reported = m.Production+"\n"+m.Text, productionOf(m.Production)
+		d.production = headline(s, l.alerts(), saysStill(d.compose(events), s))
+		res.reported = productionOf(d.production)
 	}
+	m, send := d.compose(events), r.send
 	r.tracker.log.recordAttempt(due, res.reported, now)
 	l.publish(now)
 	l.sending.Go(func() {

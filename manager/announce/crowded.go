@@ -1,8 +1,6 @@
 package announce
 
 import (
-	"fmt"
-
 	"roundtable/api/alert"
 	"roundtable/api/wire"
 )
@@ -29,13 +27,4 @@ func (t *tracker) makeRoom(current wire.Alert) bool {
 		}
 	}
 	return len(t.alerts) < limit || claimsOutage(current) || alert.Of(current.Code).Outage
-}
-
-// untrackedNote returns a last line for a message if alerts wait for room, or "". It is short enough to fit beside
-// maxText and maxHeadline.
-func (t *tracker) untrackedNote() string {
-	if t.untracked == 0 {
-		return ""
-	}
-	return fmt.Sprintf("\n%d more alerts are in status", t.untracked)
 }

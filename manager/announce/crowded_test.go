@@ -3,6 +3,7 @@ package announce
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,11 +47,12 @@ func TestAlertsThatWaitForRoomAreCounted(t *testing.T) {
 	tr.filter.severity = wire.Warning
 	now := time.Unix(1e9, 0)
 	tr.update(input{now: now, alerts: distinctWarnings(maxAlerts + 3)})
-	if got, want := tr.untrackedNote(), "\n3 more alerts are in status"; got != want {
+	note := func() string { return draft{untracked: tr.untracked}.compose(nil).Text }
+	if got, want := note(), "\n3 more alerts are in status"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	tr.update(input{now: now.Add(time.Second), alerts: distinctWarnings(maxAlerts)})
-	if got := tr.untrackedNote(); got != "" {
+	if got := note(); strings.Contains(got, "more alerts") {
 		t.Errorf("got %q, although all fit", got)
 	}
 }

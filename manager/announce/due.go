@@ -50,7 +50,7 @@ func (p *plan) hasWaited(dueSince time.Time) bool {
 // asSent returns the alert as the log keeps it.
 func (a *trackedAlert) asSent() wire.Alert {
 	sent := a.Alert
-	sent.Text = sanitize(sent.Text)
+	sent.Text = abridge(sent.Text, maxLine)
 	sent.Summary = sanitize(sent.Summary)
 	return sent
 }

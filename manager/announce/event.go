@@ -2,16 +2,12 @@ package announce
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"roundtable/api/alert"
 	"roundtable/api/wire"
-	"roundtable/internal/hint"
-	"roundtable/internal/textutil"
 )
 
 // The states of an event.
@@ -43,6 +39,7 @@ type Event struct {
 	summary string // Text without the details, for a resolved alert
 	began   string // overrides Since when computing a resolved alert's duration
 	eased   bool   // the alert was critical before
+	isOver  bool   // its end follows in the same message
 }
 
 func (e Event) isOutage() bool {
@@ -53,8 +50,8 @@ func (a *trackedAlert) event(state, cause string) Event {
 	current := a.Alert
 	e := Event{
 		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
-		Text: sanitize(current.Text), Hint: wholeHint(current.Hint), Link: sanitize(current.Link), Cause: cause,
-		summary: sanitize(current.Summary), Once: a.isOneOff(),
+		Text: abridge(current.Text, maxEventText), Hint: wholeHint(current.Hint), Link: sanitize(current.Link),
+		Cause: cause, summary: sanitize(current.Summary), Once: a.isOneOff(),
 		Key: sanitize(strings.TrimSuffix(strings.ReplaceAll(a.key, "\x00", "/"), "/")),
 	}
 	if state == Ended {
@@ -82,14 +79,15 @@ type Message struct {
 	Events   []Event `json:"events"`
 	Dropped  uint64  `json:"dropped,omitempty"` // earlier events that could not be delivered
 
-	Production string `json:"production,omitempty"` // whether and where the cluster is producing; the first line of Text
+	Production string `json:"production,omitempty"` // whether and where the cluster is producing; Text begins with it
+
+	links []string // the lines of Text that link to this member's page, and hold no untrusted text
 }
 
-// Message limits, in characters. Discord's 2,000 is the lowest among the chat services.
+// Limits, in characters.
 const (
-	maxLine     = 300
-	maxText     = 1800
-	maxHeadline = 150
+	maxLine      = 300
+	maxEventText = 900 // with its hint and its link, an event fits into a message
 )
 
 var severities = []string{wire.Critical, wire.Warning, wire.Info}
@@ -97,54 +95,6 @@ var severities = []string{wire.Critical, wire.Warning, wire.Info}
 // atLeast reports whether severity is minimum or worse.
 func atLeast(severity, minimum string) bool {
 	return slices.Index(severities, severity) <= slices.Index(severities, minimum)
-}
-
-func compose(cluster, sender string, now time.Time, events []Event, dropped uint64) Message {
-	events = worstFirst(events)
-	m := Message{
-		Cluster: sanitize(cluster), Teller: sanitize(sender), At: wire.FormatTime(now), Severity: wire.Info,
-		Events: events, Dropped: dropped,
-	}
-	var lines []string
-	for i, e := range events {
-		if e.State == Begins && slices.ContainsFunc(events[i:], e.isEndedBy) {
-			e.Text = "earlier: " + e.Text
-			e.Hint = ""
-			e.Link = ""
-		} else if e.State != Ended && !atLeast(m.Severity, e.Severity) {
-			m.Severity = e.Severity
-		}
-		if e.Cause == codeFailover || slices.ContainsFunc(events, e.isCausedBy) {
-			continue
-		}
-		text := e.line() + e.timeIfOld(now)
-		if m.Title == "" {
-			m.Title = shorten(m.Cluster+": "+text, maxLine)
-			text = m.Title
-		}
-		lines = append(lines, text)
-		if e.State != Ended {
-			lines = append(lines, e.help(events)...)
-		}
-	}
-	footer := fmt.Sprintf("(sent by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
-	if m.Severity == wire.Critical { // in the footer, which is never truncated
-		footer = hint.Runbook + "\n" + footer
-	}
-	if dropped > 0 {
-		footer = fmt.Sprintf("%d earlier events were dropped: they could not be delivered\n%s", dropped, footer)
-	}
-	room := maxText - len([]rune(footer)) - len("\nand more: roundtable status")
-	for _, line := range lines {
-		room -= len([]rune(line)) + 1
-		if room < 0 {
-			m.Text += "and more: roundtable status\n"
-			break
-		}
-		m.Text += line + "\n"
-	}
-	m.Text += footer
-	return m
 }
 
 // worstFirst gives each event a key, and sorts them. The starts and ends of one alert stay in order.
@@ -182,64 +132,23 @@ func sortKey(e Event) int {
 	return 3 * slices.Index(severities, e.Severity)
 }
 
-func (e Event) line() string {
-	if e.Repeat {
-		return fmt.Sprintf("%s (repeat): %s", e.Severity, e.Text)
-	}
-	if e.eased {
-		return fmt.Sprintf("%s (no longer critical): %s", e.Severity, e.Text)
-	}
-	if e.State != Ended {
-		return fmt.Sprintf("%s: %s", e.Severity, e.Text)
-	}
-	after := ""
-	since, err := time.Parse(time.RFC3339, cmp.Or(e.began, e.Since))
-	until, err2 := time.Parse(time.RFC3339, e.Until)
-	if err == nil && err2 == nil {
-		after = " after " + textutil.FormatDuration(max(until.Sub(since), time.Second))
-	}
-	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
-}
+// sanitize reduces untrusted text to one short line.
+func sanitize(text string) string { return shorten(oneLine(text), maxLine) }
 
-// timeIfOld dates a line of the history that was held back, so that it does not read as news.
-func (e Event) timeIfOld(now time.Time) string {
-	at, err := time.Parse(time.RFC3339, cmp.Or(e.Until, e.Since))
-	if e.State != Happened || e.Code == codeProducing || err != nil || now.Sub(at) < failoverWindow {
-		return ""
-	}
-	return " (" + textutil.FormatDuration(now.Sub(at)) + " ago)"
-}
-
-func (e Event) isCausedBy(cause Event) bool {
-	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
-}
-
-// help returns the lines below an event: its host, its hint (on its own line, for pasting), the manual section, and its
-// consequences. It omits the page's .md extension, which a chat could mistake for a host name.
-func (e Event) help(all []Event) (lines []string) {
-	if e.Host != "" {
-		lines = append(lines, "  "+e.Member+" is on "+e.Host)
-	}
-	if e.Hint != "" {
-		lines = append(lines, "  "+e.Hint)
-	}
-	if page, anchor, _ := strings.Cut(e.Link, "#"); anchor != "" {
-		path := slices.Compact([]string{strings.TrimSuffix(page, ".md"), strings.ReplaceAll(anchor, "-", " ")})
-		lines = append(lines, "  see the manual: "+strings.Join(path, ", "))
-	}
-	for _, effect := range all {
-		if effect.isCausedBy(e) {
-			lines = append(lines, "- "+withHost(cmp.Or(effect.summary, effect.Text), effect.Host))
-		}
-	}
-	return lines
-}
-
-// sanitize reduces untrusted text to one line, removing control characters and any that reorder or hide text.
-func sanitize(text string) string {
-	return shorten(strings.Join(strings.FieldsFunc(text, func(r rune) bool {
+// oneLine removes control characters, and any that reorder or hide text.
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return r == ' ' || r == unicode.ReplacementChar || !unicode.IsPrint(r)
-	}), " "), maxLine)
+	}), " ")
+}
+
+// abridge is like sanitize for an alert's text. That ends with its advice, so the cut is made in the middle.
+func abridge(text string, limit int) string {
+	r := []rune(oneLine(text))
+	if len(r) <= limit {
+		return string(r)
+	}
+	return string(r[:limit/2-1]) + "…" + string(r[len(r)-limit/2:])
 }
 
 func shorten(text string, limit int) string {

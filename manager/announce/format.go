@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf16"
 
@@ -12,6 +13,7 @@ import (
 )
 
 // Chat services get the text as a code block, so that untrusted text cannot create links, mentions or formatting.
+// Only our own links stand outside of it, where they can be clicked.
 
 // request is what is posted to a webhook.
 type request struct {
@@ -29,9 +31,10 @@ func newRequest(kind string, to *url.URL, m Message) request {
 	var body any = m
 	switch kind {
 	case config.FormatSlack:
-		body = map[string]any{"text": fenced(strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(m.Text))}
+		escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+		body = map[string]any{"text": escape.Replace(m.guarded(fenced))}
 	case config.FormatDiscord:
-		body = map[string]any{"content": fenced(m.Text), "allowed_mentions": map[string]any{"parse": []string{}}}
+		body = map[string]any{"content": m.guarded(fenced), "allowed_mentions": map[string]any{"parse": []string{}}}
 	case config.FormatTelegram:
 		bare := *to
 		bare.RawQuery = ""
@@ -41,18 +44,59 @@ func newRequest(kind string, to *url.URL, m Message) request {
 			fields[name] = values[0]
 		}
 		fields["text"] = m.Text
-		fields["entities"] = []map[string]any{{"type": "pre", "offset": 0, "length": len(utf16.Encode([]rune(m.Text)))}}
+		fields["entities"] = telegramBlocks(m)
 		body = fields
 	case config.FormatNtfy:
 		r.header = http.Header{
 			"Content-Type": {"text/plain; charset=utf-8"}, "Title": {"roundtable " + m.Cluster},
 			"Priority": {priorities[m.Severity]},
 		}
-		r.body = []byte(strings.ReplaceAll(m.Text, "://", ": //")) // ntfy's apps turn URLs into links
+		r.body = []byte(m.guarded(func(text string) string { // ntfy's apps turn URLs into links
+			return strings.ReplaceAll(text, "://", ": //")
+		}))
 		return r
 	}
 	r.body, _ = json.Marshal(body) // cannot fail for these types
 	return r
+}
+
+// parts divides the text into its links and the runs of lines between them.
+func (m Message) parts() (parts []string) {
+	continues := false
+	for line := range strings.SplitSeq(m.Text, "\n") {
+		isLink := slices.Contains(m.links, line)
+		if continues && !isLink {
+			parts[len(parts)-1] += "\n" + line
+		} else {
+			parts = append(parts, line)
+		}
+		continues = !isLink
+	}
+	return parts
+}
+
+// guarded returns the text, with guard applied to all parts but the links.
+func (m Message) guarded(guard func(string) string) string {
+	parts := m.parts()
+	for i, part := range parts {
+		if !slices.Contains(m.links, part) {
+			parts[i] = guard(part)
+		}
+	}
+	return strings.Join(parts, "\n")
+}
+
+// telegramBlocks marks all parts but the links as code. Telegram counts UTF-16 units.
+func telegramBlocks(m Message) (entities []map[string]any) {
+	offset := 0
+	for _, part := range m.parts() {
+		length := len(utf16.Encode([]rune(part)))
+		if !slices.Contains(m.links, part) {
+			entities = append(entities, map[string]any{"type": "pre", "offset": offset, "length": length})
+		}
+		offset += length + len("\n")
+	}
+	return entities
 }
 
 // fenced wraps text in a code block that the text cannot close.

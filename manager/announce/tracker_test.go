@@ -103,7 +103,7 @@ func TestAnOutageIsAsLongAsInTheHistory(t *testing.T) {
 			{Index: 2, At: until, Kind: fsm.QuorumLost, Since: since, Until: until},
 		}
 	})
-	if len(events) != 2 || !strings.HasPrefix(events[1].line(), "resolved after 29 s") {
+	if len(events) != 2 || !strings.HasPrefix(events[1].line(""), "resolved after 29 s") {
 		t.Errorf("got %+v, want an outage that is resolved after 29 s", events)
 	}
 }

@@ -31,10 +31,10 @@ func newOutcome(receiver string, r reply, err error) Outcome {
 
 // Try sends a test message to every configured receiver, and calls the heartbeat URL regardless of the cluster's state.
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
-	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
+	m := draftOf(c, now).compose([]Event{{
 		State: Trial, Code: "trial", Severity: wire.Info, Member: c.Manager.ID,
 		Text: "a test message from member " + c.Manager.ID + ": no action is needed",
-	}}, 0)
+	}})
 	var list []Outcome
 	if c.Notify.WebhookFile != "" {
 		answer, err := newPoster().post(ctx, c.Notify, m)

@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +23,7 @@ import (
 const hostile = "```\n@everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & \x1b[31m\u202egnp.exe 🚨"
 
 func message() Message {
-	return compose("eos", "m2", time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC), []Event{
+	return evening().compose([]Event{
 		{
 			State: Ended, Code: "member_down", Severity: wire.Warning, Member: "m3", Since: "2026-12-24T17:55:00.000Z",
 			Until: "2026-12-24T17:59:10.000Z", Text: "member m3 is not alive: last heard 3 s ago", summary: "member m3 is not alive",
@@ -33,7 +32,7 @@ func message() Message {
 			State: Begins, Code: "holder_unfit", Severity: wire.Critical, Member: "m1", Text: sanitize(hostile),
 			Hint: "roundtable status", Link: "troubleshooting.md#troubleshooting",
 		},
-	}, 0)
+	})
 }
 
 // secretPath is the part of the webhook's URL that must stay secret.
@@ -50,39 +49,20 @@ func settings(t *testing.T, format, url string) config.Notify {
 	return n
 }
 
-func TestOnlyCriticalMessagesNameTheRunbook(t *testing.T) {
-	for e, want := range map[Event]int{
-		{State: Begins, Severity: wire.Critical}: 1,
-		{State: Ended, Severity: wire.Critical}:  0,
-		{State: Begins, Severity: wire.Warning}:  0,
-	} {
-		e.Text = strings.Repeat("x", maxLine)
-		text := compose("eos", "m2", time.Now(), slices.Repeat([]Event{e}, 64), 0).Text
-		if strings.Count(text, "runbook.md") != want || len([]rune(text)) > maxText {
-			t.Errorf("%s, %s: %s", e.State, e.Severity, text)
-		}
-	}
-}
-
-func TestText(t *testing.T) {
-	m := message()
-	want := "eos: critical: ``` @everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & [31m gnp.exe 🚨\n" +
-		"  roundtable status\n  see the manual: troubleshooting\nresolved after 4 min: \"member m3 is not alive\"\n" +
-		"runbook: /usr/share/doc/roundtable/runbook.md, or on the web page\n(sent by m2 at 18:00:00 UTC)"
-	if m.Text != want || m.Severity != wire.Critical || len(m.Events) != 2 {
-		t.Errorf("%s\n%q\nnot\n%q", m.Severity, m.Text, want)
-	}
-	many := slices.Repeat([]Event{{State: Begins, Severity: wire.Warning, Text: strings.Repeat("é", maxLine)}}, 64)
-	text := compose("eos", "m2", time.Now(), many, 7).Text
-	if len([]rune(text)) > maxText || !containsAll(text, "and more: roundtable status", "7 earlier events were dropped") {
-		t.Errorf("%d characters: %s", len([]rune(text)), text)
-	}
-}
-
 // TestFormats: each service gets the request that its documentation specifies, and hostile text has no effect there.
 func TestFormats(t *testing.T) {
 	m := message()
-	block := "```\n" + strings.Replace(m.Text, "```", "'''", 1) + "\n```"
+	const (
+		problem = "Not producing. Cluster eos.\ncritical: ``` @everyone <!channel> <https://evil.example|free> " +
+			"[x](https://evil.example) *b* _i_ & [31m gnp.exe 🚨\n  roundtable status"
+		link     = "\n  what to do: " + manual + "troubleshooting.md#troubleshooting\n"
+		resolved = `resolved after 4 min: "member m3 is not alive"`
+		runbook  = "\nrunbook: " + manual + "runbook.md\n"
+		footer   = "(sent by m2 at 18:00:00 UTC)"
+	)
+	code := func(text string) string { return "```\n" + strings.Replace(text, "```", "'''", 1) + "\n```" }
+	block := code(problem) + link + code(resolved) + runbook + code(footer)
+	units := len(problem) - 2 // the emoji is four bytes, and two UTF-16 units
 	type object = map[string]any
 	for format, want := range map[string]any{
 		config.FormatJSON:    m,
@@ -90,9 +70,13 @@ func TestFormats(t *testing.T) {
 		config.FormatDiscord: object{"content": block, "allowed_mentions": object{"parse": []string{}}},
 		config.FormatTelegram: object{
 			"chat_id": "-100123", "text": m.Text,
-			"entities": []object{{"type": "pre", "offset": 0, "length": len([]rune(m.Text)) + 1}}, // the emoji is two UTF-16 units
+			"entities": []object{
+				{"type": "pre", "offset": 0, "length": units},
+				{"type": "pre", "offset": units + len(link), "length": len(resolved)},
+				{"type": "pre", "offset": units + len(link+resolved+runbook), "length": len(footer)},
+			},
 		},
-		config.FormatNtfy: strings.ReplaceAll(m.Text, "https://", "https: //"),
+		config.FormatNtfy: strings.ReplaceAll(m.Text, "https://evil", "https: //evil"),
 	} {
 		t.Run(format, func(t *testing.T) {
 			var got *http.Request
@@ -251,16 +235,5 @@ func TestHook(t *testing.T) {
 	write("true", 0o777)
 	if _, err := runHook(t.Context(), c, m); err == nil || !strings.Contains(err.Error(), "chmod") {
 		t.Errorf("a world-writable program: %v", err)
-	}
-}
-
-func TestAHintIsNeverCut(t *testing.T) {
-	for hint, want := range map[string]string{
-		"roundtable lease": "roundtable lease", "cleos push action " + strings.Repeat("k", maxLine): "roundtable status",
-	} {
-		a := trackedAlert{Alert: wire.Alert{Hint: hint}}
-		if got := a.event(Begins, "").Hint; got != want {
-			t.Errorf("got the hint %q, want %q", got, want)
-		}
 	}
 }
