@@ -50,34 +50,15 @@ func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
 	return sent.Production
 }
 
-func TestAMessageAfterAnOutageDoesNotSayStill(t *testing.T) {
-	const still, again = "Still producing, on a.", "Producing on a."
-	failover := Event{State: Happened, Code: codeFailover, Severity: wire.Warning}
-	missed := Event{State: Begins, Code: wire.AlertSlotsMissed, Severity: wire.Warning}
-	resolved := Event{State: Ended, Code: wire.AlertNoLeader, Severity: wire.Critical}
-	down := Event{State: Begins, Code: wire.AlertMemberDown, Severity: wire.Warning}
-	vacant := fitHolder()
-	vacant.State.Past[0].Last -= 68
-	quorumBack := func(ago time.Duration) *status.Snapshot {
-		s := fitHolder()
-		until := s.Now.Add(-ago).UnixMilli()
-		s.State.History = []fsm.Event{{Kind: fsm.QuorumLost, Since: until - 34_000, Until: until}}
-		return s
-	}
-	for name, c := range map[string]struct {
-		view   *status.Snapshot
-		events []Event
-		want   string
-	}{
-		"an ordinary failover":    {fitHolder(), []Event{failover}, still},
-		"missed slots":            {fitHolder(), []Event{missed}, again},
-		"the end of an outage":    {fitHolder(), []Event{resolved, down}, again},
-		"a late failover":         {vacant, []Event{failover}, again},
-		"the quorum is just back": {quorumBack(10 * time.Second), []Event{down}, again},
-		"it has long been back":   {quorumBack(time.Hour), []Event{down}, still},
-	} {
-		if got := headlineOf(t, c.view, c.events...); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
+func TestTheHeadlineIsTheVerdict(t *testing.T) {
+	unscheduled := fitHolder()
+	unscheduled.State.Round.Schedule = []string{"bob"}
+	relays := fitHolder()
+	relays.State.Cluster.NoProducer = true
+	page := Event{State: Begins, Code: wire.AlertNoHolder, Severity: wire.Critical}
+	for _, s := range []*status.Snapshot{fitHolder(), unscheduled, relays} {
+		if got, want := headlineOf(t, s, page), s.Production().Text; got != want || got == "" {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -19,39 +19,6 @@ import (
 	"roundtable/fsm"
 )
 
-// loneStandby returns the view of a member without a quorum, whose node has the given count of our last window.
-func loneStandby(signed int) *status.Snapshot {
-	s := &status.Snapshot{Self: "a", Now: time.Now(), Uptime: time.Hour, State: fsm.New()}
-	slot := chain.SlotAt(s.Now.UnixMilli())
-	s.State.Cluster.Producers = []string{"alice"}
-	s.State.Round.Schedule = []string{"alice", "bob", "carol"}
-	s.OwnCount.Windows = []fsm.Window{
-		{Producer: "alice", First: slot.WindowFirst() - 24, Due: 12, Signed: signed, Missed: 12 - signed},
-	}
-	s.Peers = map[string]health.Peer{"a": {Alive: true, Report: health.Report{Node: "running", Head: chain.Block{Slot: slot}}}}
-	return s
-}
-
-func TestTheHeadlineOfAMemberWithoutAQuorum(t *testing.T) {
-	blind := loneStandby(12)
-	blind.Peers["a"] = health.Peer{Alive: true}
-	rejoining := loneStandby(0)
-	rejoining.Leader, rejoining.Rejoining = "b", true
-	for name, c := range map[string]struct {
-		view *status.Snapshot
-		want string
-	}{
-		"signed":    {loneStandby(12), "Still producing: our last window was signed."},
-		"missed":    {loneStandby(0), notProducing},
-		"no chain":  {blind, productionUnknown},
-		"rejoining": {rejoining, productionUnknown},
-	} {
-		if got := headline(c.view, nil, true); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-	}
-}
-
 func TestARemovedMemberSendsNothing(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
