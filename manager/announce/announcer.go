@@ -131,7 +131,7 @@ func (l *loop) tick(ctx context.Context) {
 		r.checkFile(c, now)
 		in.others = findSenders(name, l.cfg.Self, peers, now)
 		if due := l.nextMessage(r, in); len(due) > 0 {
-			l.start(ctx, r, due, now)
+			l.start(ctx, r, due, in)
 		}
 	}
 	l.problem.Store(l.findProblem())
@@ -236,7 +236,8 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	in.someAbsent = slices.ContainsFunc(l.cfg.State().MemberIDs(), func(id string) bool { return !peers[id].Alive })
 	if l.cfg.Snapshot != nil {
 		s := l.cfg.Snapshot()
-		in.production = productionOf(headline(s, in.alerts, false))
+		in.verdict = s.Production()
+		in.production = productionOf(in.verdict.Verdict, in.yielded)
 		in.noProducer = s.NoProducer()
 	}
 	// Until this process has joined, its state may predate a power cut.
@@ -247,26 +248,23 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 }
 
 // start sends a message in the background.
-func (l *loop) start(ctx context.Context, r *receiver, due []notification, now time.Time) {
+func (l *loop) start(ctx context.Context, r *receiver, due []notification, in input) {
 	r.busy = true
-	res := result{to: r, sent: due, dropped: r.tracker.dropped}
+	res := result{to: r, sent: due, reported: in.production, dropped: r.tracker.dropped}
 	events := make([]Event, len(due))
 	for i, n := range due {
+		member := l.cfg.State().Members[n.event.Member]
 		events[i] = n.event
-		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
+		events[i].Host = sanitize(status.HostOf(member.API, member.Raft))
 	}
-	d := draftOf(l.config, now)
+	d := draftOf(l.config, in.now)
 	d.sender = l.cfg.Self
 	d.dropped = res.dropped
 	d.untracked = r.tracker.untracked
-	if l.cfg.Snapshot != nil {
-		s := l.cfg.Snapshot()
-		d.production = headline(s, l.alerts(), saysStill(d.compose(events), s))
-		res.reported = productionOf(d.production)
-	}
+	d.production = in.verdict.Text
 	m, send := d.compose(events), r.send
-	r.tracker.log.recordAttempt(due, res.reported, now)
-	l.publish(now)
+	r.tracker.log.recordAttempt(due, res.reported, in.now)
+	l.publish(in.now)
 	l.sending.Go(func() {
 		defer panics.Recover(ctx)
 		res.answer, res.err = send(ctx, m)

@@ -214,3 +214,8 @@ func eventOf(e fsm.Event) (event Event, lost string) {
 	event.Link = "how-it-works.md#what-happens-when-something-fails"
 	return event, lost
 }
+
+// isQuorumOutage reports whether a history line records a lost quorum that lasted longer than an election.
+func isQuorumOutage(e fsm.Event) bool {
+	return e.Kind == fsm.QuorumLost && e.Until-e.Since >= minAlertAge.Milliseconds()
+}

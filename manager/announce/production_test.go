@@ -33,6 +33,7 @@ func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
 	a := New(Config{
 		Self: s.Self, State: func() *fsm.State { return s.State }, Snapshot: func() *status.Snapshot { return s },
 		File: t.TempDir() + "/sent", Removed: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
+		Leader: func() string { return s.Leader },
 	})
 	l := &loop{Announcer: a, config: config.Default(), results: make(chan result, 1)}
 	l.alerts = func() []wire.Alert { return nil }
@@ -45,7 +46,7 @@ func headlineOf(t *testing.T, s *status.Snapshot, events ...Event) string {
 	for _, e := range events {
 		due = append(due, notification{event: e})
 	}
-	l.start(t.Context(), r, due, s.Now)
+	l.start(t.Context(), r, due, l.readInput(s.Peers, s.Now))
 	l.sending.Wait()
 	return sent.Production
 }

@@ -204,3 +204,10 @@ func (e Event) timeIfOld(now time.Time) string {
 func (e Event) isCausedBy(cause Event) bool {
 	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
 }
+
+func withHost(text, host string) string {
+	if host == "" || host == text {
+		return text
+	}
+	return text + " (" + host + ")"
+}

@@ -52,6 +52,7 @@ type input struct {
 	now            time.Time
 	alerts         []wire.Alert
 	history        []fsm.Event
+	verdict        wire.Production
 	production     production
 	others         senders
 	noLeader       bool

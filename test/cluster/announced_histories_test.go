@@ -31,7 +31,7 @@ const (
 	allClearTime = 45 * time.Second
 )
 
-var saysProducing = regexp.MustCompile(`^(Producing|Still producing)\b`)
+var saysProducing = regexp.MustCompile(`^Producing\b`)
 
 // onCall is a cluster, and the chat of the person on call. At first, m1 holds the lease and m3 leads.
 type onCall struct {

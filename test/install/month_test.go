@@ -29,7 +29,7 @@ const messagesPerLostVote = 2
 // everyTurn is long enough for each of three members to send what it thinks is due, even without a leader.
 const everyTurn = 100 * time.Second
 
-var saysProducing = regexp.MustCompile(`(Producing|Still producing,) on m\d`)
+var saysProducing = regexp.MustCompile(`Producing on m\d`)
 
 // liveAMonth does an operator's work by the manual, with three incidents in between. It judges the messages of each
 // part, and the slots and votes of all but the losses of hosts. With -v, it prints the messages.
@@ -48,7 +48,7 @@ func (s *site) liveAMonth() {
 	bp1.typeIn("roundtable handoff m2 --wait")
 	s.judge()
 	power(false, s.hosts[1])
-	s.inbox.await(bp1, `/chat .*Still producing, on m\d \(bp\d.*m2 is on bp2.example.org`)
+	s.inbox.await(bp1, `/chat .*Producing (on m\d \(bp\d|so far).*m2 is on bp2.example.org`)
 	box.Eventually(s.t, 3*time.Minute, "a page for the dead host", func(context.Context) error {
 		if open := s.openIncidents(); !strings.Contains(fmt.Sprint(open), "member_down/m2") {
 			return fmt.Errorf("got the incidents %q", open)
