@@ -66,7 +66,7 @@ func (w *world) start(m *member) error {
 	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {
-		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, FixedLease: w.sched.Fixed}
+		conf.First = fsm.Cluster{Name: "sim", Producers: w.peers.accounts, FixedLease: w.sched.Fixed}
 		conf.First.Slots = cmp.Or(w.sched.Slots, fsm.DefaultSlots)
 	}
 	if w.relays {
@@ -76,6 +76,7 @@ func (w *world) start(m *member) error {
 		conf.Gate = nil
 		ops.Gate = nil
 	}
+	m.monitor = w.receiver.newMonitor(m, &c, &conf)
 	var err error
 	if m.manager, err = control.NewManager(conf); err != nil {
 		return err
@@ -101,6 +102,10 @@ func (w *world) start(m *member) error {
 	lease := m.manager
 	ops.BeforeStop = func(ctx context.Context) { lease.MoveFinalizerKey(ctx, m.id) }
 	if m.operations, err = operations.New(ops); err != nil {
+		return err
+	}
+	monitor := m.monitor
+	if err := monitor.open(m); err != nil {
 		return err
 	}
 	m.config.Join = nil // from the second start on it knows the others, as from the file in a real folder
@@ -131,6 +136,7 @@ func (w *world) start(m *member) error {
 		})
 		wg.Go(func() { manager.Run(ctx) })
 		wg.Go(func() { others.Run(ctx) })
+		wg.Go(func() { monitor.run(ctx, w.fail) })
 		wg.Go(func() { w.read(ctx, id, raft, frozen) })
 		wg.Go(func() { watchClock(ctx, frozen, g, c.OnFatal) })
 		if runsJobs {
