@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"testing"
@@ -49,6 +50,7 @@ const secondProducer = "bp2"
 
 func tryOutage(t *testing.T, p outagePlan) {
 	defer deterministic(p.Seed)()
+	debug.SetGCPercent(400) // the receiver's sockets rule out an exact repeat anyway, and a small heap is faster
 	receiver := newReceiver(t, p.repeat)
 	run := &outageRun{}
 	var w *world
@@ -80,7 +82,7 @@ func tryOutage(t *testing.T, p outagePlan) {
 func drawOutage(seed uint64) (p outagePlan) {
 	d := dice{rand.New(rand.NewPCG(seed, 29))}
 	p.Seed = seed
-	p.Producers = pick(d.Rand, 1, 3, 3, 21)
+	p.Producers = pick(d.Rand, 1, 1, 3, 3, 3, 21)
 	p.Witnesses = pick(d.Rand, 0, 0, 1)
 	p.Wire = d.long(500*time.Microsecond, 20*time.Millisecond)
 	p.P2P = d.long(time.Millisecond, 80*time.Millisecond)
@@ -132,7 +134,8 @@ func (d dice) outageFault(p outagePlan) step {
 	st := pick(d.Rand, faults...)
 	told := p.roundTime() + timeToTell + 2*sampleInterval
 	usual := d.between(told, told+30*time.Second)
-	st.For = pick(d.Rand, d.long(2*time.Second, timeToTell), usual, usual, usual, usual+span(timeToFallSilent-time.Minute))
+	short := d.long(2*time.Second, timeToTell)
+	st.For = pick(d.Rand, short, short, short, usual, usual, usual, usual, usual+span(timeToFallSilent-time.Minute))
 	if st.Kind == "yield" {
 		st.For = max(st.For, span(p.roundTime()+10*time.Second)) // it takes effect after a window of ours
 	}
