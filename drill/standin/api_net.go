@@ -14,31 +14,31 @@ const (
 	noKey = "EOS1111111111111111111111111111111114T1Anm"
 )
 
-// connectionJSON is one entry of /v1/net/connections; p is nil for a peer that is not connected.
-func connectionJSON(address string, p *peer) string {
+// connectionJSON is one entry of /v1/net/connections (fact 82).
+func connectionJSON(e entry) string {
 	var h Handshake
-	ip := ""
-	port := ""
 	when := "0"
-	if p != nil {
-		h = p.lastHandshake()
-		ip = p.host
-		port = p.port
+	if e.peer != nil {
+		h = e.peer.lastHandshake()
 		if h.Time != 0 {
 			when = fmt.Sprintf(`"%d"`, h.Time)
 		}
 	}
-	return fmt.Sprintf(`{"peer":%s,"remote_ip":"%s","remote_port":"%s","connecting":false,"syncing":false,"is_bp_peer":false,"is_bp_gossip_peer":false,`+
+	connecting := e.dialing || (e.peer != nil && h.Generation == 0)
+	return fmt.Sprintf(`{"peer":%s,"remote_ip":"%s","remote_port":"%s","connecting":%t,"syncing":false,"is_bp_peer":false,"is_bp_gossip_peer":false,`+
 		`"is_socket_open":%t,"is_blocks_only":false,"is_transactions_only":false,"last_vote_received":"1970-01-01T00:00:00.000",`+
 		`"last_handshake":{"network_version":%d,"chain_id":"%s","node_id":"%s","key":"%s","time":%s,"token":"%s","sig":"%s","p2p_address":%s,`+
 		`"fork_db_root_num":%d,"fork_db_root_id":"%s","fork_db_head_num":%d,"fork_db_head_id":"%s","os":%s,"agent":%s,"generation":%d}}`,
-		quoteJSON(address), ip, port, p != nil, h.NetworkVersion, h.ChainID, h.NodeID, noKey, when, Hash{}, noSignature, quoteJSON(h.P2PAddress),
+		quoteJSON(e.address), e.ip, e.port, connecting, e.peer != nil,
+		h.NetworkVersion, h.ChainID, h.NodeID, noKey, when, Hash{}, noSignature, quoteJSON(h.P2PAddress),
 		h.RootNum, h.RootID, h.HeadNum, h.HeadID, quoteJSON(h.OS), quoteJSON(h.Agent), h.Generation)
 }
 
 type entry struct {
-	address string
-	peer    *peer
+	address  string
+	ip, port string
+	dialing  bool
+	peer     *peer // nil: not connected
 }
 
 func (nw *network) entries() []entry {
@@ -46,11 +46,12 @@ func (nw *network) entries() []entry {
 	defer nw.mu.Unlock()
 	var out []entry
 	for _, a := range nw.order {
-		out = append(out, entry{a, nw.wanted[a].conn})
+		w := nw.wanted[a]
+		out = append(out, entry{address: a, ip: w.ip, port: w.port, dialing: w.dialing, peer: w.conn})
 	}
 	for _, p := range nw.conns {
 		if p.outgoing == nil {
-			out = append(out, entry{"", p})
+			out = append(out, entry{ip: p.host, port: p.port, peer: p})
 		}
 	}
 	return out
@@ -59,7 +60,7 @@ func (nw *network) entries() []entry {
 func (n *Node) connections() string {
 	var parts []string
 	for _, e := range n.net.entries() {
-		parts = append(parts, connectionJSON(e.address, e.peer))
+		parts = append(parts, connectionJSON(e))
 	}
 	return "[" + strings.Join(parts, ",") + "]"
 }
@@ -76,7 +77,7 @@ func (n *Node) netStatus(body []byte) response {
 	host := hostParam(body)
 	for _, e := range n.net.entries() {
 		if e.address == host {
-			return ok201(connectionJSON(e.address, e.peer))
+			return ok201(connectionJSON(e))
 		}
 	}
 	return ok201("null")

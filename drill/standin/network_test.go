@@ -71,6 +71,31 @@ func TestPausedPeerFollowsWithLatency(t *testing.T) {
 	}
 }
 
+// TestTheEntriesOfPeersThatAreNotConnected: facts 82 and 84.
+func TestTheEntriesOfPeersThatAreNotConnected(t *testing.T) {
+	t.Parallel()
+	g := writeGenesis(t)
+	ra, rb := newRig(t, "a", g, keyConfig), newRig(t, "b", g)
+	silent, err := net.Listen("tcp", rb.p2p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	a := ra.start(args([]string{"-e", "--genesis-json", g}, peers(ra, rb))...)
+	a.stderr.wait(t, 1, `for API categories`)
+	host, port, _ := net.SplitHostPort(rb.p2p)
+	await := func(what string, open bool) {
+		want := fmt.Sprintf(`[{"peer":%q,"remote_ip":%q,"remote_port":%q,"connecting":%t,`, rb.p2p, host, port, open)
+		until(t, what, func() bool {
+			_, body := ra.post("/v1/net/connections", "")
+			return strings.HasPrefix(body, want) && strings.Contains(body, `"is_socket_open":true`) == open
+		})
+	}
+	await("its own address is dropped, and the silent peer is connecting", true)
+	silent.Close()
+	await("the closed entry keeps its IP address", false)
+}
+
 // TestTwoProducersSplit: one key, both producing, transactions flowing: different blocks for the same slots, and the chain
 // splits for good (fact 33).
 func TestTwoProducersSplit(t *testing.T) {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +54,9 @@ type wantedPeer struct {
 	conn    *peer
 	node    Hash // its node id, once known
 	dialing bool
+
+	ip, port string // of its last connection, even if that is closed
+	rejected bool   // it is this node or on another chain, so the monitor drops it (fact 84)
 }
 
 func netSite(line int, fn string) site { return site{"net_plugin.cpp", line, fn} }
@@ -197,6 +202,8 @@ func (n *network) monitor() {
 			out++
 		}
 	}
+	maps.DeleteFunc(n.wanted, func(_ string, w *wantedPeer) bool { return w.rejected })
+	n.order = slices.DeleteFunc(n.order, func(address string) bool { return n.wanted[address] == nil })
 	var wanted []*wantedPeer
 	for _, a := range n.order {
 		wanted = append(wanted, n.wanted[a])

@@ -60,6 +60,7 @@ func (n *network) start(c net.Conn, w *wantedPeer) {
 	}
 	if w != nil {
 		p.id, w.conn = w.id, p
+		w.ip, w.port = host, port
 	} else {
 		n.next++
 		p.id = n.next
@@ -239,6 +240,7 @@ func (p *peer) handle(kind byte, data []byte) error {
 			return err
 		}
 		p.net.warn(3439, "handle_message", "%s received go_away_message, reason = %s", p, g.Reason)
+		p.noteGoAway(g.Reason)
 		return errors.New(g.Reason)
 	case msgRequest:
 		var r request
@@ -291,7 +293,17 @@ func (p *peer) sendHandshake() {
 	})
 }
 
+// noteGoAway ends the attempts to dial a peer if the reason is final, whichever side has given it.
+func (p *peer) noteGoAway(reason string) {
+	if p.outgoing != nil && (reason == errSelf.Error() || reason == errWrongChain.Error()) {
+		p.net.mu.Lock()
+		defer p.net.mu.Unlock()
+		p.outgoing.rejected = true
+	}
+}
+
 func (p *peer) sendGoAway(reason error) error {
+	p.noteGoAway(reason.Error())
 	p.net.info(1829, "operator()", "sent a go away message: %s, closing connection %d", reason, p.id)
 	if frame, err := encodeMessage(msgGoAway, goAway{reason.Error()}); err == nil {
 		_ = p.conn.SetWriteDeadline(time.Now().Add(time.Second))
