@@ -34,11 +34,18 @@ func (m *manager) reachFeature() feature {
 	run := func(ctx context.Context) {
 		failures := map[string]int{}
 		var watch linkWatch
+		var configured peerWatch
 		for ctx.Err() == nil {
 			r := &sample{Connectivity: health.Connectivity{Unreached: m.unreachableMembers(ctx, failures), CAKey: m.hasCAKey()}}
 			if m.local != nil {
 				r.started = m.local.Supervisor.Status().StartedAt
-				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx, &watch, r.started)
+				r.Node = addressTag(announcedAddress(m.config().Node.P2P))
+				if in, ok := m.sampleConnections(ctx, r.started); ok {
+					r.Links = m.links(&watch, in)
+					r.Configured = configured.sample(in)
+				} else {
+					r.Configured = unknownPeers(m.local.update.Peers())
+				}
 				m.dialMembers(ctx, r.Links)
 			}
 			latest.Store(r)
@@ -99,8 +106,9 @@ func announcedAddress(endpoint string) string {
 
 func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
 
-// links returns the node's peer links. It returns nil if the process with this start time is down or unresponsive.
-func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
+// sampleConnections asks the node for its connections. It fails if the process with this start time is down or
+// unresponsive.
+func (m *manager) sampleConnections(ctx context.Context, started time.Time) (in linkInput, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, reachInterval)
 	defer cancel()
 	isRunning := func() bool {
@@ -108,12 +116,12 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 		return view.State == "running" && view.Started.Equal(started)
 	}
 	if !isRunning() {
-		return nil
+		return in, false
 	}
 	settings := m.local.Options()
 	connections, err := m.local.Client.Connections(ctx)
 	if err != nil || !isRunning() {
-		return nil
+		return in, false
 	}
 	s, _ := m.cluster.View()
 	peers := m.cluster.Peers()
@@ -130,10 +138,15 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 			others = append(others, a)
 		}
 	}
-	links := watch.sample(linkInput{
+	return linkInput{
 		now: time.Now(), started: started, connections: connections, settings: settings,
 		own: s.Members[m.cfg.Manager.ID].P2P, others: others, names: names,
-	})
+	}, true
+}
+
+// links returns the node's peer links, and notes in the peerBook who has answered.
+func (m *manager) links(watch *linkWatch, in linkInput) *health.Links {
+	links := watch.sample(in)
 	if !m.cfg.Sandbox { // its proxies stand for the outside world
 		m.local.peers.answers.Store(new(watch.answers))
 	}

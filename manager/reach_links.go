@@ -124,7 +124,7 @@ func (in linkInput) answers() map[string]responder {
 
 func (in linkInput) answerAt(address string) responder {
 	isItself := in.names.Same(address, in.own) || in.names.Contains(ownAddresses(in.settings), address)
-	if isItself || slices.ContainsFunc(in.others, func(a memberAddress) bool { return in.names.Same(a.p2p, address) }) {
+	if isItself || in.namesMember(address) {
 		return byMember
 	}
 	for _, dial := range in.connections {
