@@ -68,6 +68,8 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{},
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
 		"MemberBackup":           wire.MemberBackup{},
+		"ConfiguredPeers":        wire.ConfiguredPeers{},
+		"PeerGroup":              wire.PeerGroup{},
 		"NodeHistory":            wire.NodeHistory{},
 		"SnapshotRestoreRequest": wire.SnapshotRestoreRequest{},
 		"RestoreRequest":         wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},

@@ -53,6 +53,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes, known 
 		{producing, s.checkMaintenance},
 		{true, s.checkUpgrade},
 		{true, s.checkHostLosses},
+		{true, s.namePeers},
 		{true, s.addSharedAlerts},
 	} {
 		if rule.applies {
