@@ -33,9 +33,12 @@ func TestDoctorBesideRunningManagers(t *testing.T) {
 			}
 			missing := []string{
 				"config", "manager", "certificate", "permissions", "ports", "member", "member", "nodeos", "nodeos config",
-				"chain data", "chain id", "signer", "signing key", "repository",
+				"chain data", "peers", "chain id", "signer", "signing key", "repository",
 			}
 			for _, c := range report.Checks {
+				if c.Name == "peers" && c.Status != "ok" { // the nodes dial each other, so half of the dials are duplicates
+					return fmt.Errorf("not all peers are connected: %s", out)
+				}
 				if i := slices.Index(missing, c.Name); i >= 0 && c.Status == "ok" {
 					missing = slices.Delete(missing, i, i+1)
 				}

@@ -102,6 +102,20 @@ func TestNavigation(t *testing.T) {
 	b.awaitText("details-title", "Job %")
 }
 
+func TestAMembersViewListsItsPeers(t *testing.T) {
+	o := healthy(21, 100)
+	o.Members[1].ConfiguredPeers = &wire.ConfiguredPeers{Groups: []wire.PeerGroup{
+		{State: wire.PeerDown, Addresses: []string{"x.example:9876", "y.example:9876"}, Omitted: 3},
+		{State: wire.PeerConnected, Addresses: []string{"z.example:9876"}},
+	}}
+	b := openBrowser(t)
+	b.open(newFakeServer(t, o).URL + "/#member/m2")
+	b.awaitText("sections", "Downx.example:9876, y.example:9876 and 3 more")
+	b.awaitText("sections", "Connectedz.example:9876")
+	b.visit("member/m3")
+	b.awaitText("sections", "Unknown: the member has not reported them.")
+}
+
 // TestViewsFollowTheCluster: an open view shows changes, says when it is out of date, and survives the end of its subject.
 func TestViewsFollowTheCluster(t *testing.T) {
 	s, b := detailedServer(t), openBrowser(t)

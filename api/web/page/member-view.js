@@ -22,6 +22,7 @@ export function memberView(o, id) {
       {title: 'Production', facts: m.role === 'holder' || m.role === 'standby' ? productionFacts(o, m) : {}},
       {title: 'Reader', facts: m.reader ? {State: m.reader.state, ...readerFacts(m), Error: m.reader.error} : {}},
       {title: 'Node', facts: m.role === 'witness' ? {} : nodeFacts(m)},
+      m.role === 'witness' ? {title: 'Configured peers'} : peersSection(m.configured_peers),
       {title: 'Manager', facts: managerFacts(o, m)},
       timelineSection(o, 'What happened', id, 12)
     ]
@@ -89,6 +90,17 @@ function nodeFacts(m) {
       (home.offers === home.refused ? {text: 'the new one failed', tone: 'bad'} : 'a new one is waiting for its rollout'),
     'P2P address': m.p2p
   }
+}
+
+function peersSection(peers) {
+  const title = 'Configured peers'
+  if (!peers) return {title, note: 'Unknown: the member has not reported them.'}
+  if (!peers.groups.length) return {title, note: 'None.'}
+  const fact = g => [g.state[0].toUpperCase() + g.state.slice(1), {
+    text: g.addresses.join(', ') + (g.omitted ? ` and ${formatCount(g.omitted)} more` : ''),
+    tone: g.state === 'down' || g.state === 'unstable' ? 'bad' : ''
+  }]
+  return {title, facts: Object.fromEntries(peers.groups.map(fact))}
 }
 
 function managerFacts(o, m) {

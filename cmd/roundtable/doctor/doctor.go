@@ -112,6 +112,7 @@ func Examine(ctx context.Context, o Options) Report {
 	if e.cfg.HasNode() {
 		e.runAll(ctx,
 			step{"nodeos", e.nodeosLimit(), func(e *exam, ctx context.Context) { e.checkNodeos(ctx, e.previewErr) }},
+			withoutContext(peersCheck, (*exam).checkPeers),
 			withoutContext("other nodeos", (*exam).checkOtherNodes),
 			withoutContext("cpu", (*exam).checkCPU),
 			step{"chain id", networkLimit, (*exam).checkChain},

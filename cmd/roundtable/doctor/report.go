@@ -80,6 +80,9 @@ func (c Check) fails(strict bool) bool {
 	if c.Name == deletionCheck { // old versions only cost money, and some providers never reveal their lifecycle rules
 		return c.Status == Failed
 	}
+	if c.Name == peersCheck { // any long list has peers that are down; other checks say if the node lacks blocks
+		return c.Status == Failed
+	}
 	return c.Status == Failed || (strict && (c.Status == Warning || c.Status == Unknown))
 }
 

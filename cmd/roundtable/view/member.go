@@ -111,10 +111,11 @@ func Versions(w *term.Printer, list []wire.Member) {
 
 // Member prints the details of one member.
 func Member(w *term.Printer, m wire.Member) {
+	const labelWidth = 11
 	w.Line("%s", memberID(m))
 	field := func(name string, value any) {
 		if value != nil && value != "-" {
-			w.Field(11, name, value)
+			w.Field(labelWidth, name, value)
 		}
 	}
 	field("role", roleCell(m))
@@ -131,6 +132,7 @@ func Member(w *term.Printer, m wire.Member) {
 	if m.Role != wire.RoleWitness {
 		field("node", nodeState(m))
 		field("head", headLine(m))
+		printPeers(w, labelWidth, m.ConfiguredPeers)
 	}
 	if !neverSigns(m) && m.Role != wire.RoleRelay {
 		field("finalizer", finalizerLine(m, w.Now()))
