@@ -56,6 +56,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	out.Value(metricBuild, 1, s.cfg.Version)
 	out.Value(metricMember, 1, v.Self, v.State.Cluster.Name)
 	c.alerts(out)
+	c.verdict(out)
 	if v.NoProducer() {
 		out.Value(metricServing, float64(len(v.Serving())))
 	} else {
@@ -109,6 +110,15 @@ func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	for labels, n := range memberCounts {
 		out.Count(metricMemberAlerts, n, labels[:]...)
 	}
+}
+
+// verdict writes whether we produce. Without a leader that depends on who votes, which a quick snapshot omits.
+func (c *collector) verdict(out metrics.Writer) {
+	v := c.server.source.quickSnapshot()
+	for _, id := range c.server.cfg.Cluster.Metrics().Voters {
+		v.Servers = append(v.Servers, wire.RaftPeer{ID: id, Suffrage: "voter"})
+	}
+	collectVerdict(v.Production().Verdict, out)
 }
 
 func (c *collector) lease(v *status.Snapshot, out metrics.Writer) {

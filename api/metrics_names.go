@@ -27,7 +27,7 @@ var (
 			"off, or its disk has stalled.")
 	metricHeld = coreMetrics.Gauge("lease_held",
 		"1 if a member may sign the current slot, or if the extension of its lease is only slightly late. If 0 on "+
-			"all members, production has stopped: run roundtable status.")
+			"all members, nobody may sign: run roundtable status.")
 	metricHolder    = coreMetrics.Gauge("lease_holder", "1 for the holder, unless it has released the lease.", "id")
 	metricSlotsLeft = coreMetrics.Gauge("lease_slots_left",
 		"Leased slots after the current one; 1 or 2 is normal in our window. If negative, check the leader and holder.")

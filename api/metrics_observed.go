@@ -22,6 +22,7 @@ func (read observed) Collect(ch chan<- prometheus.Metric) {
 	if n.Alerts != nil {
 		collectAlerts(*n.Alerts, out)
 	}
+	collectVerdict(n.Verdict, out)
 	if a := n.Account; a != nil {
 		out.Value(metricDue, float64(a.Due))
 		out.Value(metricSigned, float64(a.Signed))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"roundtable/api/status"
+	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
 	"roundtable/internal/metrics"
@@ -14,7 +15,16 @@ var (
 		"Slots that were counted in slots_missed_total, but whose block was found when the window was counted again.")
 	metricUncounted = coreMetrics.Gauge("slots_uncounted_seconds",
 		"How long your slots have gone uncounted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
+	metricVerdict = coreMetrics.Gauge("producing",
+		"1 if the chain has your recent blocks; 0 in an outage; absent if unknown, or outside the schedule. "+
+			"In a cluster without a producer, 1 if a node serves recent blocks.")
 )
+
+func collectVerdict(verdict string, out metrics.Writer) {
+	if verdict == wire.VerdictProducing || verdict == wire.VerdictOut {
+		out.Flag(metricVerdict, verdict == wire.VerdictProducing)
+	}
+}
 
 // assumeFinalAfter is the age at which a window's provisional slot count is treated as final, in case finality has
 // stalled or a member's version cannot record final counts. It exceeds the slowest normal time to finality.

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
@@ -103,7 +105,8 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 		hasAlert(s, wire.AlertSlotsNotCounted) || !hasAlert(s, wire.AlertSlotsMissed) {
 		t.Errorf("with an own count: %+v, %v", r, s.Alerts())
 	}
-	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24")
+	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24",
+		"roundtable_producing 0")
 
 	for _, window := range own.own.Windows {
 		w.apply(t, fsm.PutWindow{Window: window})
@@ -112,4 +115,26 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 		t.Errorf("after the quorum is back: %+v", r)
 	}
 	expectMetrics(t, srv, "roundtable_slots_missed_total 24")
+}
+
+func TestOnlyAKnownVerdictHasASample(t *testing.T) {
+	for verdict, want := range map[string][]float64{
+		wire.VerdictProducing: {1}, wire.VerdictOut: {0}, wire.VerdictUnknown: nil, wire.VerdictIdle: nil, "": nil,
+	} {
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(ObservedMetrics(func() status.ObservedNode { return status.ObservedNode{Verdict: verdict} }))
+		families, err := registry.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []float64
+		for _, f := range families {
+			if f.GetName() == "roundtable_producing" {
+				got = append(got, f.GetMetric()[0].GetGauge().GetValue())
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("verdict %q: got %v, want %v", verdict, got, want)
+		}
+	}
 }

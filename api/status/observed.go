@@ -16,6 +16,7 @@ type ObservedNode struct {
 	Peers   *int
 	Paused  *bool
 	DB      *LocalDB
+	Verdict string        // as in wire.Production; empty if no account is watched
 	Account *wire.Total   // slot totals of the windows that ended since observation began
 	Alerts  *[]wire.Alert // a pointer keeps the type comparable
 }
