@@ -55,6 +55,7 @@ func exampleOverview() wire.Overview {
 	return wire.Overview{
 		Cluster: "demo", Producers: []string{"alice"}, Member: "a", At: "2026-11-21T12:00:00.000Z", Index: 70,
 		Alarms: []string{}, Leader: "a", Term: 3,
+		Production: wire.Production{Verdict: wire.VerdictProducing, Text: "Producing on a."},
 		Lease: wire.Lease{Epoch: 5, Holder: "a", First: 1709999000, FirstAt: "2026-11-21T11:51:40.000Z", Last: 1710000004,
 			LastAt: "2026-11-21T12:00:02.000Z", Slot: 1710000000, SlotsLeft: 4, Reason: "the lease is held"},
 		Round: wire.Round{
@@ -93,9 +94,13 @@ func troubledOverview() wire.Overview {
 	return o
 }
 
-// noHolderOverview has an expired lease, from a manager that raises no alert for that.
+// noHolderOverview has an expired lease, which has cost slots.
 func noHolderOverview() wire.Overview {
 	o := exampleOverview()
+	o.Alerts = []wire.Alert{{Code: wire.AlertNoHolder, Severity: wire.Critical, Text: "no member may sign"}}
+	o.Production = wire.Production{
+		Verdict: wire.VerdictOut, Text: "Not producing.", Since: "2026-11-21T11:57:54.000Z", Missed: 12,
+	}
 	o.Lease.SlotsLeft, o.Lease.Reason = -2, "the leader is about to grant it"
 	o.Round.Windows, o.Round.Due, o.Round.Signed, o.Round.Missed = nil, 0, 0, 0
 	o.Round.Schedule = strings.Fields("alice b c d e f g h i j k l m n o p q r s t u")

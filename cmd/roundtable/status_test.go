@@ -20,8 +20,8 @@ import (
 func TestCheck(t *testing.T) {
 	noLeaks(t)
 	f := newFakeAPI(t)
-	noHolder := exampleOverview()
-	noHolder.Lease.SlotsLeft = -2
+	unknown := exampleOverview()
+	unknown.Production = wire.Production{Verdict: wire.VerdictUnknown, Text: "Production unknown."}
 	with := func(list ...wire.Alert) wire.Overview {
 		o := exampleOverview()
 		o.Alerts = list
@@ -57,7 +57,8 @@ func TestCheck(t *testing.T) {
 		"cut off":       {outside(wire.StandingChainOnly), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
 		"an election":   {electing, 0, "ROUNDTABLE OK - alone"},
 		"removed":       {outside(wire.StandingRemoved), 2, "ROUNDTABLE CRITICAL - alone; " + hint.Runbook},
-		"no holder":     {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
+		"no holder":     {noHolderOverview(), 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
+		"no verdict":    {unknown, 3, "ROUNDTABLE UNKNOWN - Production unknown."},
 	} {
 		f.on("GET /cluster", tc.o)
 		code, out, errs := command("status", "--check", "--server", f.URL)

@@ -33,10 +33,10 @@ func watchNodeCommand() *cobra.Command {
 	var o watchOptions
 	cmd := withoutManager(&cobra.Command{
 		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
-		Long: `Monitors a nodeos and shows alerts, the current producer, the next window, the slots missed since
-the command started, the head block, peers and votes. The command only reads the node's HTTP API: it
-has no key and changes nothing. Data from a disabled API (producer_api, net_api) is shown as not
-known.
+		Long: `Monitors a nodeos and shows alerts, whether you are producing, the current producer, the next window,
+the slots missed since the command started, the head block, peers and votes. The command only reads
+the node's HTTP API: it has no key and changes nothing. Data from a disabled API (producer_api,
+net_api) is shown as not known.
 
 On a terminal, the display is updated in place. Otherwise the command prints a line on each change,
 and once a minute. --output json prints one object per second.
@@ -46,8 +46,8 @@ and once a minute. --output json prints one object per second.
 
   0  nothing is wrong
   1  there is a warning
-  2  production is at risk, or the node does not answer
-  3  the command could not tell which node to watch
+  2  production has stopped or is at risk, or the node does not answer
+  3  the command could not tell which node to watch, or whether you are producing
 
 --chain-api asks a public API instead, once, whether the chain has the blocks of your last window.
 It exits with 0 for all of them, 1 for some or an account that is not in the schedule, 2 for none,
@@ -217,7 +217,11 @@ func showOnce(con *console, s observe.Status) error {
 	if err := con.showValue(s, func(w *term.Printer) { view.Node(w, s) }); err != nil {
 		return err
 	}
-	if code := nagios[worstSeverity(s)].code; code != exit.OK {
+	code := nagios[worstSeverity(s)].code
+	if code == exit.OK && s.Production.Verdict == wire.VerdictUnknown {
+		code = nagios["unknown"].code
+	}
+	if code != exit.OK {
 		return &exit.Error{Code: code}
 	}
 	return nil
@@ -266,14 +270,14 @@ func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	}
 }
 
-// changeKey returns a value that changes whenever a new line should be printed: when alerts change, or after one of our
-// windows.
+// changeKey returns a value that changes whenever a new line should be printed: when the verdict or the alerts change,
+// or after one of our windows.
 func changeKey(s observe.Status) string {
 	var parts []string
 	for _, alert := range s.Alerts {
 		parts = append(parts, alert.Code)
 	}
-	return fmt.Sprintf("%s %d", strings.Join(parts, " "), s.Round.Due)
+	return fmt.Sprintf("%s %s %d", s.Production.Verdict, strings.Join(parts, " "), s.Round.Due)
 }
 
 // serveNode serves the node's metrics and health until the returned function is called.

@@ -39,6 +39,7 @@ var alertTypes = []status.AlertType{
 	critical(alertHeadOld, "if the block number is rising, it is syncing; if not, check its peers"),
 	critical(alertNoPeers, "check p2p-peer-address in its config.ini, and the firewall"),
 	warning(wire.AlertSlotsMissed, "its log has the reason: grep -E 'Not producing|Dropped|Block not produced'"),
+	critical(wire.AlertSlotsNotCounted, "no other producer builds on its blocks: check its peers"),
 	warning(wire.AlertNotScheduled, "does it have enough votes, and is it registered with a key?"),
 	warning(wire.AlertFinalizerSilent,
 		"which node has the active finalizer key? It must be running, with that key in its config.ini"),
@@ -97,23 +98,35 @@ func checkSync(alerts *status.Alerts, v *node.View, now time.Time) {
 func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.Time) {
 	var scheduled, unscheduled, missed []string
 	ordinary := true
+	windows := w.counted.finished(w.counted.marks)
 	for _, name := range w.cfg.Producers {
 		if slices.Contains(v.Schedule.Names(), name) {
 			scheduled = append(scheduled, name)
 		} else {
 			unscheduled = append(unscheduled, name)
 		}
-		i := slices.IndexFunc(w.counted.windows, func(x wire.Window) bool { return x.Producer == name })
-		if i >= 0 && w.counted.windows[i].Missed > 0 {
-			last := w.counted.windows[i]
-			ordinary = ordinary && w.recentLosses(name).Ordinary()
+		i := slices.IndexFunc(windows, func(x wire.Window) bool { return x.Producer == name })
+		if i >= 0 && windows[i].Missed > 0 {
+			last := windows[i]
+			ordinary = ordinary && recentLosses(windows, name).Ordinary()
 			missed = append(missed, fmt.Sprintf("%s missed %d of %d slots in its window at %s",
 				name, last.Missed, last.Due, chain.Clock(last.First.UnixMilli())))
 		}
 	}
+	answer := w.judge(v, now)
+	if answer.Verdict == wire.VerdictOut {
+		missed = []string{fmt.Sprintf("not producing for %s: %d slots were missed", strings.Join(answer.Out, ", "), answer.Missed)}
+		ordinary = false
+	}
+	if answer.Unseen && w.followsChain(v, now) { // otherwise head_old says why
+		alerts.Add(wire.AlertSlotsNotCounted, "it is unknown whether the chain has our blocks")
+	}
 	switch paused := v.PausedKnown && v.Paused; {
 	case len(missed) > 0:
 		d := alerts.Add(wire.AlertSlotsMissed, "%s", strings.Join(missed, "; "))
+		if answer.Verdict == wire.VerdictOut {
+			d.Severity(wire.Critical)
+		}
 		if paused {
 			d.Detail("; its production is paused, which is correct only if another node should be producing").
 				Detail("; resume it only once no other node can sign")
@@ -150,8 +163,8 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 }
 
 // recentLosses sums up the slots that a producer has missed since its last fully signed window.
-func (w *Watcher) recentLosses(producer string) (series health.LossSeries) {
-	for _, x := range slices.Backward(w.counted.windows) {
+func recentLosses(windows []wire.Window, producer string) (series health.LossSeries) {
+	for _, x := range slices.Backward(windows) {
 		if x.Producer == producer {
 			series = series.Add(x.Slots, x.Missed)
 		}

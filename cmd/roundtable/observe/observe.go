@@ -130,7 +130,7 @@ func (w *Watcher) update(v *node.View) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.cfg.Now()
-	w.counted.count(&w.blocks, v, w.cfg.Producers, chain.SlotAt(now.UnixMilli()))
+	w.counted.count(&w.blocks, v, w.cfg.Producers)
 	switch {
 	case !v.Running || v.Votes.Key == "" || v.Votes.Own+chain.WindowSlots >= v.Votes.Others:
 		w.silentSince = time.Time{}
@@ -167,10 +167,12 @@ func (w *Watcher) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.cfg.Now()
+	w.counted.count(&w.blocks, v, w.cfg.Producers) // the last update may precede the blocks that Complete has seen
 	s := Status{
 		At: wire.FormatTime(now), Node: w.cfg.Node, Answers: v.Running, Version: v.Version, ChainID: v.ChainID,
 		Head: v.Head, HeadProducer: v.HeadProducer, LagSeconds: v.Lag(now).Seconds(), LIB: v.LIB,
 		Round: w.counted.round(&w.blocks, v, w.cfg.Producers, now), Unknown: []string{}, Alerts: w.alerts(v, now),
+		Production: w.production(v, now),
 	}
 	if v.Head.Num > 0 {
 		s.HeadAt = formatSlotTime(v.Head.Slot)
@@ -220,6 +222,8 @@ type Status struct {
 	Round        wire.Round      `json:"round"`   // same as GET /cluster/round; counted since the watch began
 	Unknown      []string        `json:"unknown"` // what is not known, and why
 	Alerts       []wire.Alert    `json:"alerts"`  // what is wrong, most severe first
+
+	Production wire.Production `json:"production,omitzero"` // omitted if no account is watched
 }
 
 // Finalizer is our producer's finalizer.
@@ -234,6 +238,7 @@ func (w *Watcher) Metrics() status.ObservedNode {
 	s := w.Status()
 	n := status.ObservedNode{
 		Now: w.cfg.Now(), Up: s.Answers, Head: s.Head, LIB: s.LIB, Peers: s.Peers, Paused: s.Paused, Alerts: &s.Alerts,
+		Verdict: s.Production.Verdict,
 	}
 	if s.DB != nil {
 		n.DB = &status.LocalDB{Size: s.DB.Size, Used: s.DB.Used, Free: s.DB.Free, Reclaimable: s.DB.Reclaimable}

@@ -14,7 +14,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/node"
 	"roundtable/node/nodeapi"
 	"roundtable/test/kit"
 )
@@ -170,6 +172,41 @@ func TestMissedSlotsAreFound(t *testing.T) {
 	}
 }
 
+func TestOnlyAnOutageIsCritical(t *testing.T) {
+	t.Parallel()
+	for missed, want := range map[chain.Slot][2]string{
+		12: {wire.VerdictOut, wire.Critical}, 3: {wire.VerdictProducing, wire.Warning},
+	} {
+		f := newFake()
+		f.missed = func(s chain.Slot) bool { return schedule[s.Owner(3)] == "mybp" && (s+8)%12 < missed }
+		s := watch(t, f, "mybp").Status()
+		if !slices.Equal(codes(s), []string{"slots_missed"}) || [2]string{s.Production.Verdict, s.Alerts[0].Severity} != want {
+			t.Errorf("%d missed in each window: got %+v and %+v, want %q", missed, s.Production, s.Alerts, want)
+		}
+	}
+}
+
+func TestBlocksThatNobodyBuildsOnAreNoProduction(t *testing.T) {
+	w := New(Config{Producers: []string{"mybp"}})
+	v := &node.View{Running: true}
+	for _, name := range schedule {
+		v.Schedule.Producers = append(v.Schedule.Producers, nodeapi.Producer{Name: name})
+	}
+	var now time.Time
+	for slot := chain.Slot(1200); slot < 1200+rounds*36; slot++ {
+		if schedule[slot.Owner(3)] == "mybp" {
+			now = time.UnixMilli(slot.UnixMilli())
+			w.blocks.add(nodeapi.BlockInfo{Num: w.blocks.newestNum() + 1, Producer: "mybp", Time: nodeapi.Time{Time: now}})
+		}
+	}
+	v.Head = chain.Block{Slot: w.blocks.lastSlot(), Num: w.blocks.newestNum()}
+	w.counted.count(&w.blocks, v, w.cfg.Producers)
+	s := Status{Production: w.production(v, now), Alerts: w.alerts(v, now)}
+	if s.Production.Verdict != wire.VerdictUnknown || !slices.Equal(codes(s), []string{wire.AlertSlotsNotCounted}) {
+		t.Errorf("got %+v and %+v, want an unknown verdict with its alert", s.Production, s.Alerts)
+	}
+}
+
 func TestWhatIsSwitchedOffIsNotKnown(t *testing.T) {
 	t.Parallel()
 	f := newFake()
@@ -207,11 +244,11 @@ func TestAReplacedBlock(t *testing.T) {
 		add(uint32(i+1), 1200+chain.Slot(i))
 	}
 	add(11, 1211) // a fork without the block of slot 1210
-	if got := b.marks(1200); got != "ssssssssssms" {
-		t.Error(got)
+	if got, known := b.count(1200, 1211); got != 11 || !known {
+		t.Error(got, known)
 	}
 	add(40, 1260) // some were not read
-	if got := b.marks(1200); got != "............" {
+	if got, known := b.count(1200, 1211); known {
 		t.Error(got)
 	}
 }

@@ -1,13 +1,16 @@
 package observe
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/production"
 	"roundtable/internal/textutil"
 	"roundtable/node/nodeapi"
 )
@@ -108,24 +111,41 @@ func checkLastWindow(ctx context.Context, api ChainAPI, head chain.Block, schedu
 	if err != nil {
 		return ProducerReport{}, err
 	}
-	p := ProducerReport{Name: name, Verdict: NotProducing, WindowAt: time.UnixMilli(first.UnixMilli()).UTC()}
-	for ; p.Signed < chain.WindowSlots; num++ {
+	marks := bytes.Repeat([]byte{production.Missed}, chain.WindowSlots)
+	signed := 0
+	for ; signed < chain.WindowSlots; num++ {
 		b, err := api.BlockInfo(ctx, num)
-		switch {
-		case err != nil:
+		if err != nil {
 			return ProducerReport{}, err
-		case b.Block().Slot > first.WindowLast() && p.Signed == 0:
-			return p, checkScheduleAround(ctx, api, schedule, b)
-		case b.Block().Slot > first.WindowLast():
-			return p, nil
-		case b.Producer != name:
+		}
+		slot := b.Block().Slot
+		if slot > first.WindowLast() {
+			if signed == 0 {
+				err = checkScheduleAround(ctx, api, schedule, b)
+			}
+			return reportOf(production.Window{Account: name, First: first, Slots: string(marks)}, head), err
+		}
+		if b.Producer != name || slot < first {
 			return ProducerReport{}, errNewSchedule
 		}
-		p.Signed++
+		marks[slot-first] = production.Signed
+		signed++
+	}
+	return reportOf(production.Window{Account: name, First: first, Slots: string(marks)}, head), nil
+}
+
+// reportOf puts the verdict on a finished window into the words of this command.
+func reportOf(w production.Window, head chain.Block) ProducerReport {
+	p := ProducerReport{
+		Name: w.Account, Verdict: Producing, WindowAt: time.UnixMilli(w.First.UnixMilli()).UTC(), Signed: window(w).Signed,
+	}
+	switch a := production.Judge(production.Marks{w}, []string{w.Account}, true, head.Slot); {
+	case a.Verdict == wire.VerdictOut:
+		p.Verdict = NotProducing
+	case a.LastMissed != 0:
 		p.Verdict = MissingSlots
 	}
-	p.Verdict = Producing
-	return p, nil
+	return p
 }
 
 var errNewSchedule = errors.New("the schedule has changed within the last round")

@@ -9,6 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/production"
 	"roundtable/node"
 	"roundtable/node/nodeapi"
 )
@@ -48,9 +49,15 @@ func (b *blocks) lastSlot() chain.Slot {
 	return b.list[len(b.list)-1].Block().Slot
 }
 
-// covers reports whether all slots of a window are known.
-func (b *blocks) covers(first chain.Slot) bool {
-	return len(b.list) > 0 && b.list[0].Block().Slot <= first && b.lastSlot() >= first.WindowLast()
+// count returns how many blocks a range of slots has. A range is known to be empty only between two blocks.
+func (b *blocks) count(first, last chain.Slot) (count int, known bool) {
+	for _, x := range b.list {
+		if slot := x.Block().Slot; slot >= first && slot <= last {
+			count++
+		}
+	}
+	covered := len(b.list) > 0 && b.list[0].Block().Slot <= first && b.lastSlot() >= last
+	return count, covered || count > 0
 }
 
 // finalSlot returns the slot of the last irreversible block; 0 if that block has not been read.
@@ -60,27 +67,6 @@ func (b *blocks) finalSlot(v *node.View) chain.Slot {
 		return 0
 	}
 	return b.list[i].Block().Slot
-}
-
-// marks returns a character for each slot of a window: 's' if it has a block, 'm' if not, '.' if unknown.
-// A slot counts as missed only once there is a later block.
-func (b *blocks) marks(first chain.Slot) string {
-	marks := []byte(strings.Repeat(".", chain.WindowSlots))
-	if len(b.list) == 0 {
-		return string(marks)
-	}
-	from, to := b.list[0].Block().Slot, b.lastSlot()
-	for i := range marks {
-		if s := first + chain.Slot(i); s >= from && s <= to {
-			marks[i] = 'm'
-		}
-	}
-	for _, x := range b.list {
-		if s := x.Block().Slot; s >= first && s < first+chain.WindowSlots {
-			marks[s-first] = 's'
-		}
-	}
-	return string(marks)
 }
 
 // producerOf returns whose window begins at first. known is false if the blocks do not tell.
@@ -110,92 +96,106 @@ func (b *blocks) producerOf(first chain.Slot, schedule []string) (name string, k
 	return schedule[first.Owner(len(schedule))], fitsBefore && fitsAfter
 }
 
-// countDelaySlots delays counting a finished window, to allow for late blocks and short forks.
-const countDelaySlots = 4
+const (
+	maxWindows = 12                                             // finished windows that are shown
+	maxMarks   = 2 * production.PeriodSlots / chain.WindowSlots // windows that are kept for the verdict
+)
 
-// maxWindows is how many finished windows are kept.
-const maxWindows = 12
-
-// slotTally tallies our finished windows since the watch began.
+// slotTally keeps the marks of our windows since the watch began.
 type slotTally struct {
-	next    chain.Slot // first slot of the window to count next
-	total   wire.Total
-	windows []wire.Window    // newest first
+	next    chain.Slot // first slot of the window to read next
+	final   chain.Slot // the marks up to this slot will not change
+	marks   production.Marks
+	dropped wire.Total       // of the windows that marks no longer has
 	gaps    []wire.Uncounted // newest first
 
 	// counters are the totals for the metrics, which must not decrease. A missed slot is added immediately, and a
-	// signed slot once its window is final. open holds the missed slots added so far for each non-final window.
+	// signed slot once its window is final.
 	counters wire.Total
-	open     map[chain.Slot]int
 }
 
-// count adds the windows that have ended and are followed by a block.
-func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot) {
+// chainOf describes the node's chain to the package production.
+func chainOf(b *blocks, v *node.View, ours []string) production.Chain {
 	schedule := v.Schedule.Names()
-	if len(b.list) == 0 || len(schedule) == 0 || !v.Running {
+	return production.Chain{
+		Schedule: schedule, Final: b.finalSlot(v), Blocks: b.count,
+		Ours:  func(name string) bool { return slices.Contains(ours, name) },
+		Owner: func(first chain.Slot) (string, bool) { return b.producerOf(first, schedule) },
+	}
+}
+
+// count reads the marks up to the newest block.
+func (a *slotTally) count(b *blocks, v *node.View, ours []string) {
+	c := chainOf(b, v, ours)
+	if len(b.list) == 0 || len(c.Schedule) == 0 || len(ours) == 0 || !v.Running {
 		return
 	}
-	if first := b.list[0].Block().Slot; a.next < first {
-		resumed := (first + chain.WindowSlots - 1).WindowFirst()
-		own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) })
+	oldest := b.list[0].Block().Slot
+	if a.next < oldest {
+		resumed := (oldest + chain.WindowSlots - 1).WindowFirst()
+		own, ok := a.next.Next(c.Schedule, c.Ours)
 		if ok && a.next != 0 && own < resumed {
 			a.addGap(own, resumed)
 		}
 		a.next = resumed
 	}
-	if a.open == nil {
-		a.open = map[chain.Slot]int{}
-	}
-	for ; a.next.WindowLast()+countDelaySlots < now && a.next.WindowLast() < b.lastSlot(); a.next += chain.WindowSlots {
-		name, known := b.producerOf(a.next, schedule)
-		if !known && len(ours) > 0 {
+	for ; a.next.WindowLast() < b.lastSlot(); a.next += chain.WindowSlots {
+		if _, known := c.Owner(a.next); !known {
 			a.addGap(a.next, a.next+chain.WindowSlots)
-			continue
 		}
-		if !slices.Contains(ours, name) {
-			continue
-		}
-		w := window(name, a.next, b.marks(a.next))
-		w.Provisional = true
-		a.open[w.First] = 0
-		a.windows = slices.Insert(a.windows, 0, w)
-		a.total.Due += w.Due
-		a.total.Signed += w.Signed
-		a.total.Missed += w.Missed
+		a.marks = withLatest(a.marks, c, a.next)
 	}
-	a.recount(b, b.finalSlot(v))
-	a.windows = a.windows[:min(len(a.windows), maxWindows)]
+	a.marks = withLatest(a.marks, c, a.next)
+	a.final = max(a.final, c.Final, oldest)
+
+	surplus := max(len(a.marks)-maxMarks, 0)
+	a.dropped = sum(a.dropped, a.finished(a.marks[:surplus]))
+	a.marks = a.marks[surplus:]
+
+	windows := a.finished(a.marks)
+	a.counters.Missed = max(a.counters.Missed, sum(a.dropped, windows).Missed)
+	windows = slices.DeleteFunc(windows, func(w wire.Window) bool { return w.Provisional })
+	a.counters.Signed = max(a.counters.Signed, sum(a.dropped, windows).Signed)
+	a.counters.Due = a.counters.Signed + a.counters.Missed
+}
+
+// withLatest returns a copy of marks, with what the chain says about the rounds up to a slot.
+func withLatest(marks production.Marks, c production.Chain, slot chain.Slot) production.Marks {
+	if len(c.Schedule) == 0 {
+		return marks
+	}
+	marks = slices.Clone(marks)
+	for _, w := range production.Read(c, slot) {
+		marks.Put(w)
+	}
+	return marks
+}
+
+// finished returns the windows in which each slot is signed or missed, newest first.
+func (a *slotTally) finished(marks production.Marks) []wire.Window {
+	list := []wire.Window{}
+	for _, m := range slices.Backward(marks) {
+		if w := window(m); w.Signed+w.Missed == w.Due && w.Slots == m.Slots {
+			w.Provisional = a.final < w.First.WindowLast()
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+func sum(total wire.Total, windows []wire.Window) wire.Total {
+	for _, w := range windows {
+		total.Due += w.Due
+		total.Signed += w.Signed
+		total.Missed += w.Missed
+	}
+	return total
 }
 
 // addGap records that the slots from since up to until are not counted.
 func (a *slotTally) addGap(since, until chain.Slot) {
 	gap := wire.Uncounted{Since: formatSlotTime(since), Until: formatSlotTime(until)}
 	a.gaps = append([]wire.Uncounted{gap}, a.gaps[:min(len(a.gaps), maxWindows-1)]...)
-}
-
-// recount recounts windows until they are irreversible, because a fork may have replaced their blocks.
-func (a *slotTally) recount(b *blocks, final chain.Slot) {
-	for i, w := range a.windows {
-		missed, open := a.open[w.First]
-		if !open {
-			continue
-		}
-		if b.covers(w.First) {
-			recounted := window(w.Producer, w.First, b.marks(w.First))
-			a.total.Signed += recounted.Signed - w.Signed
-			a.total.Missed += recounted.Missed - w.Missed
-			recounted.Provisional = final < w.First.WindowLast()
-			w = recounted
-			a.windows[i] = recounted
-		}
-		added := max(w.Missed-missed, 0)
-		a.open[w.First] += added
-		a.counters.Due, a.counters.Missed = a.counters.Due+added, a.counters.Missed+added
-		if forgotten := i >= maxWindows || b.list[0].Block().Slot > w.First; !w.Provisional || forgotten {
-			a.counters.Due, a.counters.Signed = a.counters.Due+w.Due-a.open[w.First], a.counters.Signed+w.Signed
-			delete(a.open, w.First)
-		}
-	}
 }
 
 // uncounted returns the periods that the totals omit, newest first.
@@ -208,32 +208,36 @@ func (a *slotTally) uncounted(schedule []string, ours func(string) bool, now cha
 
 func formatSlotTime(s chain.Slot) string { return wire.FormatMillis(s.UnixMilli()) }
 
-func window(producer string, first chain.Slot, marks string) wire.Window {
+// window shows an unconfirmed block as signed, since a window in progress has no others.
+func window(w production.Window) wire.Window {
+	marks := strings.ReplaceAll(w.Slots, string(production.Unconfirmed), string(production.Signed))
 	return wire.Window{
-		Producer: producer, First: first, FirstAt: formatSlotTime(first), Due: chain.WindowSlots,
+		Producer: w.Account, First: w.First, FirstAt: formatSlotTime(w.First), Due: chain.WindowSlots,
 		Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"), Slots: marks,
 	}
 }
 
 // round returns the production round as a manager reports it.
 func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
-	schedule := v.Schedule.Names()
+	c := chainOf(b, v, ours)
 	slot := chain.SlotAt(now.UnixMilli())
-	mine := func(name string) bool { return slices.Contains(ours, name) }
+	windows := a.finished(a.marks)
+	total := sum(a.dropped, windows)
 	r := wire.Round{
-		Version: v.Schedule.Version, Schedule: append([]string{}, schedule...),
+		Version: v.Schedule.Version, Schedule: append([]string{}, c.Schedule...),
 		Window: slot.Window(), WindowFirst: slot.WindowFirst(), WindowFirstAt: formatSlotTime(slot.WindowFirst()),
-		Producers: []wire.ProducerRound{}, Windows: append([]wire.Window{}, a.windows...),
-		Due: a.total.Due, Signed: a.total.Signed, Missed: a.total.Missed, Uncounted: a.uncounted(schedule, mine, slot),
+		Producers: []wire.ProducerRound{}, Windows: windows[:min(len(windows), maxWindows)],
+		Due: total.Due, Signed: total.Signed, Missed: total.Missed, Uncounted: a.uncounted(c.Schedule, c.Ours, slot),
 	}
 	for _, name := range ours {
-		p := control.ProducerStatus(name, schedule, slot)
+		p := control.ProducerStatus(name, c.Schedule, slot)
 		r.Producers = append(r.Producers, wire.ProducerRound{Producer: name, State: p.State, InSchedule: p.InSchedule})
 	}
-	r.Now, r.Next = status.Turns(schedule, mine, now)
-	if r.Now != nil && r.Now.Ours {
-		w := window(r.Now.Producer, r.Now.First, b.marks(r.Now.First))
-		r.Current = &w
+	r.Now, r.Next = status.Turns(c.Schedule, c.Ours, now)
+	for _, w := range withLatest(nil, c, slot) {
+		if w.First == r.WindowFirst {
+			r.Current = new(window(w))
+		}
 	}
 	return r
 }

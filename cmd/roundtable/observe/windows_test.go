@@ -23,7 +23,7 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 		for slot := from; slot <= to; slot, num = slot+1, num+1 {
 			b.add(nodeapi.BlockInfo{Num: num, Time: nodeapi.Time{Time: time.UnixMilli(slot.UnixMilli())}})
 		}
-		a.count(&b, v, ours, to)
+		a.count(&b, v, ours)
 		return a.round(&b, v, ours, time.UnixMilli(to.UnixMilli()))
 	}
 	if r := receive(1, 1199, 1216); r.Signed != 12 || !r.Windows[0].Provisional || a.counters.Signed != 0 {
@@ -74,9 +74,32 @@ func TestWindowsBeforeANewScheduleAreCountedByTheirBlocks(t *testing.T) {
 				b.add(nodeapi.BlockInfo{Num: b.newestNum() + 1, Producer: producer, Time: at})
 			}
 		}
-		a.count(&b, v, []string{"mybp"}, 1280)
-		if a.total.Signed != tc.signed || a.total.Missed != tc.missed || len(a.gaps) != tc.gaps {
-			t.Errorf("%s: got %+v and the gaps %v, want %+v", name, a.total, a.gaps, tc)
+		a.count(&b, v, []string{"mybp"})
+		total := sum(a.dropped, a.finished(a.marks))
+		if total.Signed != tc.signed || total.Missed != tc.missed || len(a.gaps) != tc.gaps {
+			t.Errorf("%s: got %+v and the gaps %v, want %+v", name, total, a.gaps, tc)
 		}
+	}
+}
+
+func TestTheTotalsOutlastTheMarks(t *testing.T) {
+	const windows = 2 * maxMarks
+	var b blocks
+	var a slotTally
+	v := &node.View{Running: true}
+	v.Schedule.Producers = []nodeapi.Producer{{Name: "mybp"}}
+	for slot := chain.Slot(1200); slot <= 1200+windows*chain.WindowSlots; slot++ {
+		if slot%chain.WindowSlots == 5 {
+			continue
+		}
+		b.add(nodeapi.BlockInfo{Num: b.newestNum() + 1, Time: nodeapi.Time{Time: time.UnixMilli(slot.UnixMilli())}})
+		v.LIB = b.newestNum()
+		if slot%100 == 0 { // several rounds at once
+			a.count(&b, v, []string{"mybp"})
+		}
+	}
+	want := wire.Total{Due: 12 * windows, Signed: 11 * windows, Missed: windows}
+	if a.counters != want || len(a.marks) > maxMarks {
+		t.Errorf("got %+v from %d windows, want %+v from at most %d", a.counters, len(a.marks), want, maxMarks)
 	}
 }

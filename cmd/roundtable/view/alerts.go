@@ -33,9 +33,9 @@ func markOfAll(list []wire.Alert) string {
 }
 
 // Alerts prints the first few root-cause alerts, each with its hint and the alerts that follow from it. It returns the
-// alerts that it printed.
-func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
-	if alert.AllWell(list) {
+// alerts that it printed. An alert may lag behind the verdict on production, so "ok" needs both.
+func Alerts(w *term.Printer, list []wire.Alert, verdict string) (shown []wire.Alert) {
+	if alert.AllWell(list) && verdict != wire.VerdictOut && verdict != wire.VerdictUnknown {
 		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
 	}
 	groups := alert.Fold(list)

@@ -20,7 +20,8 @@ func TestNotesHaveTheirOwnMark(t *testing.T) {
 		"!   and 2 more":                   append(slices.Clip(warnings), warning, note),
 	} {
 		var out strings.Builder
-		if Alerts(&term.Printer{Writer: &out}, list); !strings.Contains(out.String(), want) {
+		Alerts(&term.Printer{Writer: &out}, list, wire.VerdictProducing)
+		if !strings.Contains(out.String(), want) {
 			t.Errorf("got %q, want %q in it", &out, want)
 		}
 	}

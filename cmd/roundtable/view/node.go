@@ -12,12 +12,15 @@ import (
 
 // NodeLine describes a watched node in one line.
 func NodeLine(s observe.Status) string {
-	parts := []string{"ok"}
-	if len(s.Alerts) > 0 {
-		parts = nil
-		for _, alert := range s.Alerts {
-			parts = append(parts, alert.Severity+": "+alert.Text)
-		}
+	var parts []string
+	for _, alert := range s.Alerts {
+		parts = append(parts, alert.Severity+": "+alert.Text)
+	}
+	if s.Production.Verdict == wire.VerdictUnknown {
+		parts = append(parts, "production unknown")
+	}
+	if len(parts) == 0 {
+		parts = []string{"ok"}
 	}
 	if s.Answers {
 		parts = append(parts, fmt.Sprintf("head %d, irreversible %d", s.Head.Num, s.LIB))
@@ -40,8 +43,11 @@ func missedSinceWatchStart(r wire.Round) string {
 
 // Node prints the status of a watched node, alerts first.
 func Node(w *term.Printer, s observe.Status) {
-	Alerts(w, s.Alerts)
+	Alerts(w, s.Alerts, s.Production.Verdict)
 	w.Line("")
+	if s.Production.Verdict != "" {
+		printProduction(w, s.Production)
+	}
 	w.Para("", "node      ", fmt.Sprintf("nodeos %s at %s; seen at %s", OrDash(s.Version), s.Node, Clock(s.At)))
 	if !s.Answers {
 		return
@@ -56,7 +62,7 @@ func Node(w *term.Printer, s observe.Status) {
 		w.Para("", "peers     ", Plural(*s.Peers, "peer")+" connected")
 	}
 	if s.Paused != nil {
-		w.Para("", "producing ", map[bool]string{true: "paused", false: "not paused"}[*s.Paused])
+		w.Para("", "paused    ", map[bool]string{true: "yes", false: "no"}[*s.Paused])
 	}
 	if f := s.Finalizer; f != nil && f.Votes && f.LastAt == "" {
 		w.Para("", "votes     ", "unknown: none seen yet")

@@ -17,11 +17,12 @@ import (
 
 // Status prints the overview on one screen, alerts first.
 func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
-	shown := Alerts(w, alerts)
+	shown := Alerts(w, alerts, o.Production.Verdict)
 	if slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity == wire.Critical }) {
 		w.Para("", "    ", hint.Runbook)
 	}
 	w.Line("")
+	printProduction(w, o.Production)
 	if o.Standing == wire.StandingRemoved || o.Standing == wire.StandingCatchingUp {
 		printUnknownCluster(w, o)
 		return
