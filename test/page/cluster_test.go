@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
@@ -46,24 +45,18 @@ func normalize(text string) string {
 // differs compares the screen with an overview, and returns "" if they agree.
 func differs(s screenState, o drill.Overview) string {
 	holder, tone, summary := o.Holder(), "calm", fine
-	where := holder
-	for _, m := range o.Members {
-		if m.ID == holder {
-			where += " (" + status.HostOf(m.API, m.Raft) + ")"
-		}
-	}
-	headlines := []string{"Producing on " + where + "."}
-	if len(o.Alerts) > 0 {
+	if len(o.Alerts) > 0 || o.Production.Verdict != wire.VerdictProducing {
 		summary = ""
-		if worst := o.Alerts[0]; worst.Severity != wire.Info {
-			tone, summary, headlines = worst.Severity, worst.Summary, []string{"Still producing, on " + where + "."}
-		}
 	}
-	// Which of the two it is depends on the slots that were missed so far. TestAreWeProducing covers that.
-	if holder == "" {
-		tone, summary, headlines = "critical", s.Summary, []string{stopped, unknown}
-	} else if strings.Contains(s.Summary, holder+" missed our last") && o.Round.Missed >= 12 { // on a stalled machine
-		tone, summary, headlines = "critical", s.Summary, []string{stopped}
+	isCause := func(a wire.Alert) bool { return a.Cause == "" && a.Severity != wire.Info }
+	if i := slices.IndexFunc(o.Alerts, isCause); i >= 0 {
+		tone, summary = o.Alerts[i].Severity, o.Alerts[i].Summary
+	}
+	switch {
+	case o.Production.Verdict == wire.VerdictOut:
+		tone = wire.Critical
+	case o.Production.Verdict == wire.VerdictUnknown && tone == "calm":
+		tone = wire.Warning
 	}
 	var wrong []string
 	mismatch := func(what string, got, want any) {
@@ -75,8 +68,8 @@ func differs(s screenState, o drill.Overview) string {
 	if got := strings.Join(s.Holders, ", "); got != holder {
 		mismatch("holder", got, holder)
 	}
-	if !slices.Contains(headlines, s.Headline) {
-		mismatch("headline", s.Headline, headlines)
+	if s.Headline != o.Production.Text {
+		mismatch("headline", s.Headline, o.Production.Text)
 	}
 	if normalize(s.Summary) != normalize(summary) {
 		mismatch("summary", s.Summary, summary)

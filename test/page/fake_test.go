@@ -82,6 +82,8 @@ func ago(d time.Duration) string { return wire.FormatTime(time.Now().Add(-d)) }
 func unconfigured() *wire.Overview {
 	return &wire.Overview{
 		At: ago(0), Member: "m1", Leader: "m1", Lease: wire.Lease{Reason: "the cluster has no configuration yet"},
+		Production: wire.Production{Verdict: wire.VerdictUnknown, Text: unknown},
+
 		Members: []wire.Member{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{}, Producers: []string{},
 		Round: wire.Round{Schedule: []string{}, Producers: []wire.ProducerRound{}, Windows: []wire.Window{}},
 	}
@@ -96,6 +98,7 @@ func healthy(n, slots int, further ...string) *wire.Overview {
 	now, o := time.Now(), unconfigured()
 	slot, begun := chain.SlotAt(now.UnixMilli()), now.Add(-time.Duration(slots)*slotTime).Truncate(slotTime)
 	o.Cluster, o.Producers = "eos", append([]string{"mybp"}, further...)
+	o.Production = wire.Production{Verdict: wire.VerdictProducing, Text: calm}
 	o.Lease = wire.Lease{Epoch: 41, Holder: "m1", First: slot - 900, Last: slot + 8, Slot: slot, SlotsLeft: 8}
 	turn := func(k int) *wire.Turn { // the k-th window since ours
 		at, p := begun.Add(time.Duration(k)*windowTime), schedule[(k%n+n)%n]
@@ -188,6 +191,7 @@ func lostMember() *wire.Overview {
 
 func lostQuorum() *wire.Overview {
 	o := healthy(21, 100)
+	o.Production = wire.Production{Verdict: wire.VerdictUnknown, Text: unknown}
 	o.Leader, o.Lease.SlotsLeft, o.Lease.Reason = "", -20, "no leader is known that could grant it"
 	o.Members[0].Leader, o.Members[0].Fit, o.Members[0].Reason = false, false, "no leader is known"
 	o.Alerts = []wire.Alert{
@@ -195,6 +199,18 @@ func lostQuorum() *wire.Overview {
 		newAlert(wire.Critical, "", "no raft leader is known here", ": nothing can be changed without a majority"),
 		lose(&o.Members[1]), lose(&o.Members[2]),
 	}
+	return o
+}
+
+// declining is an outage in which the lease and the members look healthy.
+func declining() *wire.Overview {
+	o := healthy(21, 100)
+	o.Production = wire.Production{Verdict: wire.VerdictOut, Text: stopped, Since: o.Round.Windows[1].FirstAt, Missed: 24}
+	for i := range 2 {
+		w := &o.Round.Windows[i]
+		w.Signed, w.Missed, w.Slots = 0, 12, strings.Repeat("m", 12)
+	}
+	o.Alerts = []wire.Alert{newAlert(wire.Critical, "", "our slots are not signed", ": nodeos declined them")}
 	return o
 }
 

@@ -25,15 +25,15 @@ return [
 // TestOutages plants outages of the runbook's test in real clusters.
 func TestOutages(t *testing.T) {
 	for _, outage := range []struct {
-		name, cause string
-		plant       func(c *box.Box, m *drill.Member) error // for each member
+		name, id, cause string                                  // id is the element that names the cause
+		plant           func(c *box.Box, m *drill.Member) error // for each member
 	}{
-		{"majority", "cannot reach a majority", func(c *box.Box, m *drill.Member) error {
+		{"majority", "summary", "Quorum lost", func(c *box.Box, m *drill.Member) error {
 			second := c.Other(m.ID)
 			return errors.Join(c.Cut(m, second), c.Cut(m, c.Other(m.ID, second.ID)))
 		}},
-		{"signers", "its signer cannot sign", (*box.Box).KillSigner},
-		{"chain", "lost the chain", func(c *box.Box, m *drill.Member) error {
+		{"signers", "detail", "its signer cannot sign", (*box.Box).KillSigner},
+		{"chain", "summary", "lost the chain", func(c *box.Box, m *drill.Member) error {
 			return errors.Join(c.Cut(m, c.Rest()), c.Cut(c.Rest(), m))
 		}},
 	} {
@@ -47,7 +47,7 @@ func TestOutages(t *testing.T) {
 			}
 			box.AwaitSlot(drill.SlotNow() + 7*chain.WindowSlots) // the consequences take a round to appear
 			b.open(dashboard(t, filepath.Join(programs, "roundtable"), c, c.Members[0]))
-			b.awaitText("summary", outage.cause)
+			b.awaitText(outage.id, outage.cause)
 			for _, s := range []screen{laptop, phone} {
 				b.use(s, "light")
 				b.expectNone("the first screen", outageFaultsScript)

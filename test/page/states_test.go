@@ -15,7 +15,6 @@ import (
 // The headlines, and the summary of a healthy cluster.
 const (
 	calm    = "Producing on m1 (m1.example.org)."
-	still   = "Still producing, on m1 (m1.example.org)."
 	stopped = "Not producing."
 	unknown = "Production unknown."
 	fine    = "Nothing is wrong."
@@ -34,22 +33,19 @@ func TestStates(t *testing.T) {
 		{"three", calm, fine, "mybp", healthy(3, 14)},
 		{"several", calm, fine, "mybp, oak", healthy(21, 30, "oak")},
 		{"restart", calm, "", "mybp", restarting()},
-		{"unfit", still, "Standby m2 is not fit.", "▲ eos · Still producing, on m1: standby m2 is not fit", unfitStandby()},
-		{"warning", still, "Member m3 is not alive.", "member m3 is not alive", lostMember()},
-		{"critical", unknown, "Member m1 cannot reach a majority of the members.", "▲ eos · Production unknown", lostQuorum()},
+		{"unfit", calm, "Standby m2 is not fit.", "▲ eos · Producing on m1: standby m2 is not fit", unfitStandby()},
+		{"warning", calm, "Member m3 is not alive.", "member m3 is not alive", lostMember()},
+		{"critical", unknown, "No member may sign.", "▲ eos · Production unknown", lostQuorum()},
+		{"outage", stopped, "Our slots are not signed.", "▲ eos · Not producing", declining()},
 		{
-			"chain-only", "Still producing: our last window was signed.", "Quorum lost here.", "▲ eos · Still producing",
-			limited(wire.StandingChainOnly, newAlert(wire.Warning, "", "quorum lost here", "")),
-		},
-		{
-			"removed", unknown, "Member m1 was removed from the cluster.", "▲ eos · Production unknown",
+			"removed", unknown, "This member was removed from the cluster.", "▲ eos · Production unknown",
 			limited(wire.StandingRemoved, newAlert(wire.Warning, "m1", "this member was removed from the cluster", "")),
 		},
 		{
-			"catching-up", unknown, "Member m1 is catching up with the cluster.", "Production unknown",
+			"catching-up", unknown, "", "Production unknown",
 			limited(wire.StandingCatchingUp, newAlert(wire.Info, "m1", "this member is catching up with the cluster", "")),
 		},
-		{"new", stopped, "The cluster has no configuration yet.", "▲ Not producing", unconfigured()},
+		{"new", unknown, "", "▲ Production unknown", unconfigured()},
 	} {
 		s := newFakeServer(t, tc.state)
 		s.set("timeline", timeline(tc.state))
@@ -151,6 +147,7 @@ func TestTextStaysText(t *testing.T) {
 	o.Cluster, o.Producers, o.Member = evil, []string{evil, "oak"}, evil
 	o.Round.Schedule[3], o.Round.Now.Producer = evil, evil
 	o.Members[0].ID, o.Lease.Holder, o.Members[0].NodeVersion = evil, evil, evil
+	o.Production.Text = evil
 	o.Members[1].Fit, o.Members[1].Reason, o.Members[2].Fit = false, evil, true
 	o.Operations[0].Message, o.Operations[0].Steps[0].Parts[0].Text = evil, evil
 	o.Alerts = []wire.Alert{newAlert(wire.Warning, evil, evil, ": "+evil)}

@@ -44,7 +44,7 @@ function currentWork(o, id) {
 
 export function show(o) {
   const holder = holderOf(o)
-  setAttr($('list'), 'data-producing', productionOf(o).answer)
+  setAttr($('list'), 'data-producing', productionOf(o).verdict)
   syncRows($('list'), o.members, m => m.id, build, (row, m) => {
     const job = m.alive ? currentWork(o, m.id) : null
     const [tone, words] = job ? ['rest', job.text] : stateOf(m, holder)

@@ -1,7 +1,9 @@
 // The overall state of the cluster: the headline, the alerts, the page's color and the tab's title.
-import {$, make, manualURL, printable, sentence, setContent, setText, syncRows, setAttr, setVisible} from './dom.js'
+import {
+  $, formatCount, make, manualURL, printable, sentence, setContent, setText, syncRows, setAttr, setVisible
+} from './dom.js'
 import {formatCountdown, formatDuration, formatMoment, formatTime, now} from './clock.js'
-import {hostOf, productionOf} from './production.js'
+import {productionOf, unknownHeadline} from './production.js'
 
 const maxAlerts = 3 // until the user asks for all; an outage shows only its cause
 const staleAfter = 3000 // ms without a response
@@ -16,20 +18,13 @@ export const showAllAlerts = () => { allAlerts = true }
 // about production.
 const sideTopic = a => ({job: 'jobs', reader: 'readers'})[a.code.split('_')[0]]
 
-const unknownHeadline = o => o.no_producer ? 'Service unknown.' : 'Production unknown.'
+// The page's tone is at least that of the verdict.
+const verdictTones = {out: 'critical', unknown: 'warning'}
 
-// withHost returns a member's ID, followed by its host if that is known and differs.
-function withHost(o, id) {
-  const host = hostOf(o.members.find(m => m.id === id) ?? {})
-  return host && host !== id ? `${id} (${host})` : id
-}
-
-function headlineOf(o, production, troubled, where) {
-  const doing = o.no_producer ? 'serving' : 'producing'
-  if (production.answer === 'unknown') return unknownHeadline(o)
-  if (production.answer === 'no') return production.elsewhere ? 'Not producing here.' : `Not ${doing}.`
-  if (!production.holder) return 'Still producing: our last window was signed.'
-  return troubled ? `Still ${doing}, on ${where}.` : sentence(`${doing} on ${where}`)
+// lossOf says what a running outage has cost.
+function lossOf({missed, since}) {
+  if (since) return `${formatCount(missed)} slots missed since ${formatMoment(since)}.`
+  return missed ? `At least ${formatCount(missed)} slots missed.` : ''
 }
 
 // detailOf returns an alert's text without the prefix that the summary already shows.
@@ -51,23 +46,22 @@ function verdictOf(o, age, error) {
   const causes = grave.filter(a => !a.cause)
   const worst = causes.find(a => a.severity === 'critical') ?? causes.find(a => a.severity === 'warning')
   const topics = [...new Set(alerts.filter(a => a.severity === 'warning').map(sideTopic))].sort().join(' and ')
-  const tone = tones.findLast(t => t === production.tone || t === worst?.severity || t === 'warning' && topics)
-  const headline = headlineOf(o, production, worst, withHost(o, production.holder)), mark = tone === 'calm' ? '●' : '▲'
-  const answer = headlineOf(o, production, worst, production.holder).slice(0, -1) // a tab has no room for the host
-  const rest = alerts.filter(a => a !== worst)
-  if (production.answer !== 'yes') {
-    const summary = sentence(production.why)
-    if (worst?.severity !== 'critical') return {tone, headline, summary, detail: '', mark, title: answer, rest: alerts}
-    return {tone, headline, summary, detail: detailOf(worst, production.why), mark, title: answer, worst, rest}
-  }
+  const least = verdictTones[production.verdict] ?? (topics ? 'warning' : 'calm')
+  const tone = tones.findLast(t => t === least || t === worst?.severity)
+  const shown = {tone, headline: production.text, mark: tone === 'calm' ? '●' : '▲', worst, rest: alerts.filter(a => a !== worst)}
+  const answer = production.text.replace(/ \(.*?\)|\.$/g, '') // a tab has no room for hosts
+  const loss = lossOf(production)
   if (worst) {
     const what = worst.summary
-    const detail = detailOf(worst, what)
-    return {tone, headline, summary: sentence(what), detail, mark, title: `${answer}: ${what}`, worst, rest}
+    return {...shown, summary: sentence(what), detail: `${loss} ${detailOf(worst, what)}`.trim(), title: `${answer}: ${what}`}
+  }
+  if (production.verdict !== 'producing') {
+    const summary = o.production ? loss : `The manager of ${o.member} is too old to say.`
+    return {...shown, summary, detail: '', title: answer}
   }
   const summary = topics ? `Check the ${topics}.` : alerts.length ? '' : 'Nothing is wrong.'
   const title = topics ? `${answer}: check the ${topics}` : `${turn.short} ${answer}`.trim()
-  return {tone, headline, summary, detail: turn.text, mark, title, rest: alerts}
+  return {...shown, summary, detail: turn.text, title}
 }
 
 // windowStatus describes the progress of our current window, or the time until the next one.
