@@ -59,7 +59,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: 'No node signs for {{ $labels.cluster }}'
+          summary: 'No member of {{ $labels.cluster }} may sign, or none answers'
           description: 'No member holds the lease for the current slot, or no member is reachable. Run roundtable status.'
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nobodysigns
@@ -67,8 +67,8 @@ groups:
         expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="slots_missed", severity="critical"})
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.cluster }} keeps missing slots'
-          description: 'roundtable round shows the slots, and roundtable history the cause. A failover usually costs one or two.'
+          summary: '{{ $labels.cluster }} is not producing'
+          description: 'The chain lacks your blocks. roundtable status shows the cause, and roundtable round the slots.'
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-slotsmissed
       - alert: SlotsMissed
@@ -78,6 +78,15 @@ groups:
           summary: '{{ $labels.cluster }} missed slots'
           description: 'roundtable round shows the slots, and roundtable history the cause. A failover usually costs one or two.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-slotsmissed
+      - alert: SlotsNotCounted
+        expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="slots_not_counted", severity="critical"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'Nobody knows whether {{ $labels.cluster }} produces'
+          description: 'Your slots were due, but no member sees the chain. roundtable status shows whether the nodes are down or cut off.'
+          runbook_url: file:///usr/share/doc/roundtable/runbook.md
+          reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-slotsnotcounted
       - alert: SlotsNotCounted
         expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="slots_not_counted"})
         for: 30s
