@@ -254,6 +254,7 @@ func TestAlertEvents(t *testing.T) {
 		state.Lease.Last += 1000
 		holder := w.Reports["a"]
 		holder.Report.At = state.Lease.Last.UnixMilli() // or else a lease that long counts as granted by a wrong clock
+		holder.Report.Signed.Slot = state.Lease.Last    // or else it has missed its slots
 		w.change(func(w *world) {
 			w.State = &state
 			w.Reports["a"] = holder

@@ -53,7 +53,6 @@ type world struct {
 	reason     string
 	doubled    uint64
 	unapplied  uint64 // entries
-	marks      string
 	owner      string // producer of the current slot
 	voteless   []string
 	elections  int
@@ -143,7 +142,7 @@ func (w *world) Removed() bool                        { return w.removed }
 func (w *world) OperationReason(uint64) string        { return w.waiting }
 func (w *world) PlanReason(string) string             { return w.waiting }
 func (w *world) DoubleSignCount() uint64              { return w.doubled }
-func (w *world) SlotResults(chain.Slot) string        { return w.marks }
+func (w *world) SlotResults(chain.Slot) string        { return "" }
 func (w *world) ProducerOf(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
 
 func (w *world) LeaseDecision() (string, control.LeaseCause) { return w.reason, control.LeaseOther }

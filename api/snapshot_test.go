@@ -1,16 +1,15 @@
 package api
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 	"roundtable/node"
-	"roundtable/test/kit"
 )
 
 func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
@@ -35,29 +34,16 @@ func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
 	}
 }
 
-func TestWitnessFetchesSlotsFromTheHolder(t *testing.T) {
-	holder := newWorld(t)
-	holder.marks = "sssm........"
-	clock := func() time.Time { return time.UnixMilli((slotNow.WindowFirst() + 5).UnixMilli()) }
-	a := holder.server(t)
-	a.cfg.Now = clock
-	srv := listen(t, a)
-
+func TestAWitnessShowsTheSlotsThatANodeReports(t *testing.T) {
 	w := newWorld(t)
-	m := w.State.Members["a"]
-	m.API = srv.URL
-	w.apply(t, fsm.PutMember{Member: m})
+	holder := w.Reports["a"]
+	holder.Report.Marks = production.Marks{{Account: "alice", First: slotNow.WindowFirst(), Slots: "smsu........"}}
+	w.Reports["a"] = holder
 	s := w.server(t)
-	s.cfg.Self, s.cfg.Now, s.cfg.Client = "w", clock, srv.Client()
-	if r := s.status.Snapshot().Round(); r.Current == nil || r.Current.Slots != "............" {
-		t.Errorf("before the holder has answered: %+v", r.Current)
+	s.cfg.Self = "w"
+	if got := s.status.Snapshot().Round().Current; got.Slots != "smss........" || got.Signed != 3 || got.Missed != 1 {
+		t.Errorf("got %+v, want the holder's marks", got)
 	}
-	kit.Await(t, 10*time.Second, "the holder's marks", func() error {
-		if w := s.status.Snapshot().Round().Current; w.Slots != holder.marks || w.Signed != 3 || w.Missed != 1 {
-			return fmt.Errorf("the current window is %+v", w)
-		}
-		return nil
-	})
 }
 
 func TestFailoverOffWarnsAtOnce(t *testing.T) {

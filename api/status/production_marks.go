@@ -82,15 +82,8 @@ func (s *Snapshot) productionMarks() production.Marks {
 		}
 	}
 	s.putCountedMarks(&marks)
-	for _, r := range s.chainFollowers() {
-		for _, w := range r.Marks {
-			marks.Put(w.Map(func(slot chain.Slot, mark byte) byte {
-				if slot < since {
-					return production.Open
-				}
-				return mark
-			}))
-		}
+	for _, w := range s.reportedMarks() {
+		marks.Put(w)
 	}
 	if !s.knowsEveryLease() {
 		return marks
@@ -102,6 +95,22 @@ func (s *Snapshot) productionMarks() production.Marks {
 			}
 			return mark
 		})
+	}
+	return marks
+}
+
+// reportedMarks merges the marks of the nodes that follow the chain. They cannot know which earlier slots were due.
+func (s *Snapshot) reportedMarks() (marks production.Marks) {
+	since := s.dueSince()
+	for _, r := range s.chainFollowers() {
+		for _, w := range r.Marks {
+			marks.Put(w.Map(func(slot chain.Slot, mark byte) byte {
+				if slot < since {
+					return production.Open
+				}
+				return mark
+			}))
+		}
 	}
 	return marks
 }

@@ -134,8 +134,8 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	}
 }
 
-// marks returns the outcome of each slot of a window, as in wire.Window.Slots. It asks the holder if the local node
-// knows none of the outcomes.
+// marks returns the outcome of each slot of a window, as in wire.Window.Slots. It uses another member's report if the
+// local node knows none of the outcomes.
 func (s *Snapshot) marks(first chain.Slot) string {
 	marks := strings.Repeat(".", chain.WindowSlots)
 	if s.Marks != nil {
@@ -144,9 +144,13 @@ func (s *Snapshot) marks(first chain.Slot) string {
 	if head := s.Peers[s.Self].Report.Head; head.Slot == 0 || s.Lag(head) > maxSyncedLag {
 		marks = strings.ReplaceAll(marks, "m", ".") // a lagging node may simply not have those blocks yet
 	}
-	holder := s.State.Lease.Holder
-	if strings.Trim(marks, ".") == "" && s.slot() > first+1 && holder != s.Self && s.RemoteMarks != nil {
-		marks = cmp.Or(s.RemoteMarks(s.State.Members[holder].API, first), marks)
+	if strings.Trim(marks, ".") != "" {
+		return marks
+	}
+	for _, w := range s.reportedMarks() {
+		if w.First == first {
+			return strings.ReplaceAll(w.Slots, string(production.Unconfirmed), string(production.Signed))
+		}
 	}
 	return marks
 }

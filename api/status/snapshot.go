@@ -50,9 +50,6 @@ type Snapshot struct {
 	Owner func(chain.Slot) (producer string, known bool)
 	// Marks returns the local node's view of one of our windows, in the format of wire.Window.Slots, or "".
 	Marks func(first chain.Slot) string
-	// RemoteMarks is like Marks, but asks the member with the given API address. It returns "" until that member has
-	// responded.
-	RemoteMarks func(api string, first chain.Slot) string
 }
 
 func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
