@@ -1596,6 +1596,7 @@ components:
         no_producer: {type: boolean, description: "The cluster has only relays and API nodes; its lease and round are empty"}
         serving: {type: array, items: {type: string}, description: "The relays that are synced and in service"}
         host_losses: {type: array, items: {$ref: "#/components/schemas/HostLoss"}, description: "By member; absent if the responding member cannot tell"}
+        production: {$ref: "#/components/schemas/Production"}
         standing: {type: string, enum: [catching_up, removed, chain_only], description: "What limits the responding member's knowledge, if anything. With chain_only, it has no quorum but sees our last window signed"}
         planned_handoffs: {type: array, items: {$ref: "#/components/schemas/Plan"}, description: "Scheduled handoffs, the next one first; absent if there is none"}
         jobs: {$ref: "#/components/schemas/JobSummary"}
@@ -1703,6 +1704,15 @@ components:
         cause: {type: string, description: "What sets the reserve. `constant`: one slot, plus any amount by which `slots` exceeds 4; `alone`: no other member could take over; `switch`: `fixed_lease` is on; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
         stalls: {type: integer, description: "How often the holder was delayed by 0.7 s or more in the last day"}
+    Production:
+      type: object
+      description: Whether the cluster produces, judging by the chain; for relays, whether a node serves recent blocks. An older manager omits it.
+      required: [verdict, text]
+      properties:
+        verdict: {type: string, enum: [out, unknown, producing, idle], description: That of the worst account}
+        text: {type: string, description: The answer as one sentence}
+        since: {type: string, description: "When the first slot of a running outage began; absent once the last signed slot is ten minutes old"}
+        missed: {type: integer, description: "The slots of a running outage, within the last ten minutes"}
     Yielded:
       type: object
       description: Present only while production is yielded to an external node.

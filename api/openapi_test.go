@@ -46,7 +46,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Candidate": wire.Candidate{}, "PastLease": wire.PastLease{},
 		"Block": wire.Block{}, "Member": wire.Member{}, "Round": wire.Round{}, "Turn": wire.Turn{}, "Total": wire.Total{},
 		"Alert": wire.Alert{}, "ProducerRound": wire.ProducerRound{}, "Window": wire.Window{}, "Operation": wire.Operation{},
-		"TimelineEntry": wire.TimelineEntry{},
+		"TimelineEntry": wire.TimelineEntry{}, "Production": wire.Production{},
 
 		"Step": wire.Step{}, "Event": wire.Event{}, "Gap": wire.Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
 		"Snapshot": cluster.Snapshot{}, "RaftAll": wire.RaftAll{}, "Version": wire.Version{},
