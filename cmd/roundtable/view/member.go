@@ -16,11 +16,10 @@ import (
 )
 
 // Members prints one line per member, including its host, and then the reason for each unfit member.
-func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
+func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil) }
 
-// memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, the
-// table fits in 80 columns.
-func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withHosts bool) {
+// memberTable prints the member table, omitting reasons that an alert already covers.
+func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 	rows := [][]any{}
 	var notes []string
 	for _, m := range list {
@@ -42,18 +41,14 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 			rows[i] = rows[i][:len(header)]
 		}
 	}
-	if !withHosts {
-		w.Table(header, rows)
-	} else {
-		header = append(header, "host")
-		for _, optional := range []string{"head", "peers", "clock"} { // status also shows these
-			header[slices.Index(header, optional)] += "?"
-		}
-		for i, m := range list {
-			rows[i] = append(rows[i], cmp.Or(status.HostOf(m.API, m.Raft), "?"))
-		}
-		w.Rows(header, rows)
+	header = append(header, "host")
+	for _, optional := range []string{"head", "peers", "clock"} { // members show has these too
+		header[slices.Index(header, optional)] += "?"
 	}
+	for i, m := range list {
+		rows[i] = append(rows[i], cmp.Or(status.HostOf(m.API, m.Raft), "?"))
+	}
+	w.Rows(header, rows)
 	for _, n := range notes {
 		w.Para(term.Red, "", n)
 	}

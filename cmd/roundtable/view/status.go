@@ -61,7 +61,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "cluster   ", fmt.Sprintf("%s, %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
 		purpose, cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
-	memberTable(w, o.Members, shown, false)
+	memberTable(w, o.Members, shown)
 }
 
 // printUnknownCluster replaces the overview of a member whose state is out of date.
