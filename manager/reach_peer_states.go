@@ -150,7 +150,8 @@ func (h *peerHistory) mayBeAmong(strangers []nodeapi.Connection, dial nodeapi.Co
 		return false
 	}
 	address, _, _ := strings.Cut(h.announced, " - ")
-	return slices.ContainsFunc(strangers, func(c nodeapi.Connection) bool { return address == "" || c.Address() == address })
+	mayBeIt := func(c nodeapi.Connection) bool { return address == "" || c.Address() == address }
+	return slices.ContainsFunc(strangers, mayBeIt)
 }
 
 // observe records that the peer is connected or down, and returns the state to report.

@@ -48,15 +48,16 @@ func (s *Snapshot) namePeers(alerts *Alerts) {
 
 func (s *Snapshot) membersWhosePeersMatter(a wire.Alert) []string {
 	hasPeers := func(id string) bool { return s.Peers[id].Report.Peers > 0 }
+	isReader := func(id string) bool { return s.State.Members[id].Reader } // its own peers do not get our blocks
 	switch a.Code {
-	case wire.AlertChainLost, wire.AlertChainStands, "old_head": // a reader's own peers do not get our blocks
-		return slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return s.State.Members[id].Reader })
+	case wire.AlertChainLost, wire.AlertChainStands, "old_head":
+		return slices.DeleteFunc(s.State.MemberIDs(), isReader)
 	case wire.AlertNodeWithoutBlocks:
 		return []string{a.Member}
 	case wire.AlertMemberUnfit, wire.AlertHolderUnfit:
 		return slices.DeleteFunc([]string{a.Member}, hasPeers)
 	case wire.AlertNoHolder, "none_serving":
-		return slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return hasPeers(id) || s.State.Members[id].Reader })
+		return slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return hasPeers(id) || isReader(id) })
 	}
 	return nil
 }
