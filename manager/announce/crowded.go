@@ -22,7 +22,7 @@ func (t *tracker) makeRoom(current wire.Alert) bool {
 		if len(t.alerts) < limit {
 			break
 		}
-		if a.Closed && !a.Gone.IsZero() && t.log[key].Alert == nil {
+		if a.isIdle() && !a.Gone.IsZero() {
 			delete(t.alerts, key)
 		}
 	}

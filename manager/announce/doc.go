@@ -14,7 +14,11 @@
 // says so. If it has been fine for two minutes, the last message says that, and no critical alert claims an outage.
 // While no fact changes, nothing is sent but the repeats.
 //
-// Read log.go for the log, views.go for how members agree on the facts, tracker.go and severity.go for the alerts,
-// due.go and repeat.go for the difference, senders.go for which member sends, and webhook.go and format.go for
-// delivery. heartbeat.go is separate: it tells an outside monitor that all is well.
+// The comparison has three steps, which steps.go runs. settle.go notes what holds and since when. want.go says from that
+// what the receiver should know: each alert's severity and cause. compare.go finds where the log differs, also for the
+// verdict on production.
+//
+// Read log.go for the log, views.go for how members agree on the facts, senders.go for which member sends, text.go for
+// the words, and webhook.go and format.go for delivery. heartbeat.go is separate: it tells an outside monitor that all
+// is well.
 package announce

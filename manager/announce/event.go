@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode"
 
-	"roundtable/api/alert"
 	"roundtable/api/wire"
 )
 
@@ -39,12 +38,11 @@ type Event struct {
 	summary string // Text without the details, for a resolved alert
 	began   string // overrides Since when computing a resolved alert's duration
 	eased   bool   // the alert was critical before
+	isRoot  bool   // Cause only names the alert that has paged for the same outage
 	isOver  bool   // its end follows in the same message
 }
 
-func (e Event) isOutage() bool {
-	return alert.Of(e.Code).Outage || claimsOutage(wire.Alert{Code: e.Code, Severity: e.Severity})
-}
+func (e Event) isOutage() bool { return isOutage(wire.Alert{Code: e.Code, Severity: e.Severity}) }
 
 func (a *trackedAlert) event(state, cause string) Event {
 	current := a.Alert
@@ -55,7 +53,7 @@ func (a *trackedAlert) event(state, cause string) Event {
 		Key: sanitize(strings.TrimSuffix(strings.ReplaceAll(a.key, "\x00", "/"), "/")),
 	}
 	if state == Ended {
-		e.Until = wire.FormatTime(a.Gone)
+		e.Until = wire.FormatTime(a.fellAt)
 	}
 	return e
 }
@@ -95,6 +93,18 @@ var severities = []string{wire.Critical, wire.Warning, wire.Info}
 // atLeast reports whether severity is minimum or worse.
 func atLeast(severity, minimum string) bool {
 	return slices.Index(severities, severity) <= slices.Index(severities, minimum)
+}
+
+// isWorse compares two severities, either of which may be "" for none.
+func isWorse(severity, other string) bool {
+	return severity != "" && (other == "" || !atLeast(other, severity))
+}
+
+func worse(severity, other string) string {
+	if isWorse(other, severity) {
+		return other
+	}
+	return severity
 }
 
 // worstFirst gives each event a key, and sorts them. The starts and ends of one alert stay in order.

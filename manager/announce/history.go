@@ -146,20 +146,20 @@ func quorumAlert(since string) wire.Alert {
 	return wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Text: "quorum lost", Since: since}
 }
 
-// addHistory adds the pending history lines to the list. It holds back losses until an outage is over.
-func (p *plan) addHistory() {
-	outage := p.inOutage(p.in.now)
+// dueHistory returns the pending history lines that are due. It holds back losses until an outage is over.
+func (t *tracker) dueHistory(outage bool, now time.Time) (list []notification) {
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
-	for _, h := range p.pending {
+	for _, h := range t.pending {
 		if h.IsLoss && outage {
-			h.DueAt = latest(h.DueAt, p.in.now)
+			h.DueAt = latest(h.DueAt, now)
 		}
 		code := h.Event.Code
-		held[code] = held[code] || (h.IsLoss && outage) || p.in.now.Before(h.DueAt)
+		held[code] = held[code] || (h.IsLoss && outage) || now.Before(h.DueAt)
 		if !held[code] {
-			p.list = append(p.list, notification{h.Event, historyPrefix + code, entry{Line: h.Line}, h.DueAt})
+			list = append(list, notification{event: h.Event, key: historyPrefix + code, entry: entry{Line: h.Line}, since: h.DueAt})
 		}
 	}
+	return list
 }
 
 // takeTimesFrom sets a resolved outage's times from the history, since a member that was restarted or cut off knows

@@ -42,6 +42,14 @@ type entry struct {
 // isOpen reports whether the receiver is known to have received the alert's start, but not its end.
 func (e entry) isOpen() bool { return e.Alert != nil && !e.Unsure }
 
+// severity returns the severity with which the receiver may have the alert open, or "".
+func (e entry) severity() string {
+	if e.Alert == nil {
+		return ""
+	}
+	return e.Alert.Severity
+}
+
 // sentLog records what all members have sent to one receiver. Logs converge because the later entry for a key wins.
 type sentLog map[string]entry
 
@@ -112,15 +120,20 @@ type notification struct {
 	key   string // "" if the log has no entry for it
 	entry entry
 	since time.Time // when it became due
+
+	needsTurn bool
+}
+
+// isAboutOutage reports whether a notification starts or ends an outage.
+func (n notification) isAboutOutage() bool {
+	return n.event.eased || n.event.Code == codeProducing || n.event.isOutage()
 }
 
 // recordAttempt records a message's possible effects before it is sent, since it may arrive despite an error or a
 // crash.
 func (l sentLog) recordAttempt(list []notification, reported production, now time.Time) {
 	for _, n := range list {
-		opens := n.entry.Alert != nil && l[n.key].Alert == nil
-		escalates := n.entry.isCritical() && !l[n.key].isCritical()
-		if opens || escalates {
+		if isWorse(n.entry.severity(), l[n.key].severity()) {
 			l.put(n.key, entry{Alert: n.entry.Alert, Cause: n.entry.Cause, Unsure: true}, now)
 		}
 		if e := l[n.key]; e.Alert != nil {

@@ -77,6 +77,7 @@ type model struct {
 	electing  bool
 	gap       bool // production has stopped too briefly for an alert
 	out       bool // production has stopped
+	fineAt    int  // the last second with neither
 
 	modelReceiver
 	story  []string        // the last things that happened
@@ -348,6 +349,9 @@ func (m *model) assignRoles() {
 	}
 	stops := func(f *fact) bool { return f.present && f.Severity == wire.Critical && stopsProduction(f.declared) }
 	m.out = m.leader == nobody || slices.ContainsFunc(m.facts, stops)
+	if !m.out && !m.gap {
+		m.fineAt = m.second
+	}
 }
 
 // look sets a member's own view. After its start it first has no reports, and then counts the grace periods anew.
@@ -417,6 +421,9 @@ func (m *model) run(i int, reports *[mostMembers]receiverReport) {
 	in := input{
 		now: now, alerts: member.alerts, history: m.history, production: member.production,
 		noLeader: m.electing || !m.linked(i, m.leader), startingUp: m.second < member.startedAt+10,
+	}
+	if in.production == stopped {
+		in.verdict.Since = wire.FormatTime(time.Unix(1e9+int64(m.fineAt+1), 0))
 	}
 	in.others.self = member.id
 	for j, other := range m.members {

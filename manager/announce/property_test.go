@@ -283,7 +283,7 @@ func (m *model) isAtRest() bool {
 			continue
 		}
 		for _, a := range member.tracker.alerts {
-			if !a.Closed {
+			if !a.isIdle() {
 				return false
 			}
 		}

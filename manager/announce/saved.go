@@ -3,7 +3,6 @@ package announce
 import (
 	"encoding/json"
 	"errors"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -25,12 +24,20 @@ type savedFile struct {
 
 // savedState is the state of one receiver. An older version can read it after a rollback.
 type savedState struct {
-	History *cursor                  `json:"history,omitempty"`
-	Time    time.Time                `json:"time,omitzero"`
-	Alerts  map[string]*trackedAlert `json:"incidents,omitempty"`
-	Pending []*historyEvent          `json:"pending,omitempty"`
-	Log     sentLog                  `json:"log,omitempty"` // missing in older versions
-	Failing bool                     `json:"failing,omitempty"`
+	History *cursor               `json:"history,omitempty"`
+	Time    time.Time             `json:"time,omitzero"`
+	Alerts  map[string]savedAlert `json:"incidents,omitempty"`
+	Pending []*historyEvent       `json:"pending,omitempty"`
+	Log     sentLog               `json:"log,omitempty"` // missing in older versions
+	Failing bool                  `json:"failing,omitempty"`
+}
+
+type savedAlert struct {
+	trackedAlert
+
+	// Older versions set these. The oldest have no log.
+	Sent   bool `json:"told,omitempty"`
+	Closed bool `json:"closed,omitempty"`
 }
 
 // load restores a receiver. If the file is missing or damaged, or lacks the receiver, past events are skipped.
@@ -53,17 +60,22 @@ func restore(name string, s savedState, now time.Time) *receiver {
 		t.cursor = *s.History
 		t.hasCursor = true
 	}
-	for _, a := range s.Alerts {
-		if a == nil {
+	for _, saved := range s.Alerts {
+		if saved.Closed || saved.Alert.Code == "" {
 			continue
 		}
+		a := &saved.trackedAlert
 		a.Began = notAfter(a.Began, now)
 		a.Gone = notAfter(a.Gone, now)
 		a.key = keyOf(a.Alert) // an older version's key may differ
-		t.alerts[a.key] = a
-		if s.Log == nil && a.BeginSent && !a.Closed {
+		if s.Log == nil && saved.Sent {
 			t.log.put(a.key, entry{Alert: new(a.Alert)}, a.Began)
 		}
+		if a.Gone.IsZero() {
+			a.level = a.Alert.Severity
+		}
+		a.logged, a.fellAt = t.log[a.key].severity(), a.Gone
+		t.alerts[a.key] = a
 	}
 	t.pending = slices.DeleteFunc(s.Pending, func(h *historyEvent) bool { return h == nil })
 	for _, h := range t.pending {
@@ -89,11 +101,15 @@ func notAfter(t, now time.Time) time.Time {
 
 func (r *receiver) saved(now time.Time) savedState {
 	t := r.tracker
-	s := savedState{Time: now, Alerts: maps.Clone(t.alerts), Pending: t.pending, Log: t.log, Failing: r.problem != nil}
+	s := savedState{Time: now, Alerts: map[string]savedAlert{}, Pending: t.pending, Log: t.log, Failing: r.problem != nil}
 	if t.hasCursor {
 		s.History = &t.cursor
 	}
-	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return !a.WasDue && !t.mayAwaitResolution(a) })
+	for key, a := range t.alerts {
+		if a.told() != "" {
+			s.Alerts[key] = savedAlert{trackedAlert: *a}
+		}
+	}
 	return s
 }
 

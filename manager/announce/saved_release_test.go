@@ -20,9 +20,7 @@ func TestAReleasedLogOfMessagesIsContinued(t *testing.T) {
 			alerts = nil
 		}
 		for _, n := range tr.deliver(input{now: now.Add(time.Duration(second) * time.Second), alerts: alerts}) {
-			if !n.event.Repeat { // a restarted manager confirms an outage
-				events = append(events, n.event)
-			}
+			events = append(events, n.event)
 		}
 	}
 	if len(events) != 1 || events[0].State != Ended || events[0].Since != wire.FormatTime(began) {

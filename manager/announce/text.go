@@ -202,7 +202,7 @@ func (e Event) timeIfOld(now time.Time) string {
 }
 
 func (e Event) isCausedBy(cause Event) bool {
-	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
+	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State && !e.isRoot
 }
 
 func withHost(text, host string) string {
