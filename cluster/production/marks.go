@@ -1,4 +1,4 @@
-// Package production says whether we produce, judging by the chain. Whatever shows or announces that takes it from here.
+// Package production says whether we produce, judging by the chain. Everything else only shows its answer.
 //
 // A mark is the outcome of one slot that was due. marks.go reads the marks from a node's chain, and verdict.go judges
 // them. The package is pure: it has no I/O and no clock, and knows nothing of the lease.
