@@ -126,6 +126,14 @@ func (l *ledger) verdictAt(at time.Time) string {
 	return ""
 }
 
+// hasSignedWindowBy reports whether each account had signed a whole window by a time, and the members could see that.
+func (l *ledger) hasSignedWindowBy(at time.Time) bool {
+	const timeToSee = 15 * time.Second // the next producer must build on it
+	return slices.ContainsFunc(l.stretches, func(s stretch) bool {
+		return s.verdict == wire.VerdictProducing && at.Sub(s.from) > timeToSee
+	})
+}
+
 // hasOutageBy reports whether, up to a time, an account has missed 12 slots in a row, or more than 24 in ten minutes.
 func (l *ledger) hasOutageBy(at time.Time) bool {
 	at = at.Add(time.Second)

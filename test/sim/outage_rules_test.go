@@ -62,7 +62,8 @@ func (r *outageRun) checkShown(s sample) error {
 	want := r.ledger.verdictAt(s.at)
 	for _, m := range s.startedMembers() {
 		got := m.Production.Verdict
-		if got != want && (got != wire.VerdictUnknown || !r.wasCutOff(m.id, s.at)) {
+		mayErr := got == wire.VerdictUnknown || want == wire.VerdictIdle // only the chain tells of a new schedule
+		if got != want && (!mayErr || !r.wasCutOff(m.id, s.at)) {
 			return fmt.Errorf("%s shows the verdict %q, want %q", m.id, got, want)
 		}
 		if m.scraped && m.gauge != gaugeValues[got] {
@@ -163,7 +164,8 @@ func (r *outageRun) checkOnlyRepeats() error {
 }
 
 // checkNoFalsePage requires that nobody is told of an outage before the ledger has one. The alerts that warn of an
-// imminent outage may come earlier, and so may those of a member that cannot know.
+// imminent outage may come earlier, and so may those of a member that cannot know. Before a new cluster's first window,
+// none can.
 func (r *outageRun) checkNoFalsePage() error {
 	for _, m := range r.messages {
 		if r.ledger.hasOutageBy(m.at) {
@@ -172,7 +174,7 @@ func (r *outageRun) checkNoFalsePage() error {
 		if m.verdict() == wire.VerdictOut {
 			return fmt.Errorf("at %s: %s sends %q", clockTime(m.at), m.Teller, m.Production)
 		}
-		mayWarn := r.wasThreatened(m.at) || r.wasCutOff(m.Teller, m.at)
+		mayWarn := r.wasThreatened(m.at) || r.wasCutOff(m.Teller, m.at) || !r.ledger.hasSignedWindowBy(m.at)
 		for _, e := range m.Events {
 			isFalse := e.Code == wire.AlertSlotsMissed || (isAboutProduction(e.Code) && !mayWarn)
 			if isPage(e) && isFalse {
