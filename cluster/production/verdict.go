@@ -15,8 +15,10 @@ const (
 	// More than burstSlots misses within PeriodSlots are an outage, while half of the latest slots are among them. A
 	// failover costs fewer.
 	burstSlots = 2 * chain.WindowSlots
-	// lateSlots is how long a slot may stay open before that counts, since its block may be on its way.
-	lateSlots = 4
+	// lateSlots is how long a slot may stay open before that counts, since its block may be on its way. While no
+	// node follows the chain, only the count marks a window, a few slots after its end. If the window were overdue before
+	// that, the verdict would be unknown for a moment in every window, and no alert would last long enough to be sent.
+	lateSlots = chain.WindowSlots
 	// maxOpenSlots is how many slots may await their marks although a node follows the chain: the next producers may be
 	// absent, or a count may be on its way.
 	maxOpenSlots = 3 * chain.WindowSlots

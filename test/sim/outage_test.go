@@ -16,7 +16,7 @@ import (
 )
 
 // outageSeeds run by default. They were picked so that each kind of chain and most kinds of fault occur.
-var outageSeeds = []uint64{2, 9, 10, 11, 16, 21, 23, 33, 39, 58, 73}
+var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81}
 
 // TestOutagesAreTold checks what the operator learns about production, under random faults on a random chain. Every
 // member runs the real API, announcer and heartbeat (outage_monitor_test.go). What they show and send
