@@ -2,6 +2,7 @@ package announce
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -31,7 +32,7 @@ const (
 	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
 )
 
-// Config holds an Announcer's dependencies. All but Snapshot are required. None of its functions may block.
+// Config holds an Announcer's dependencies. All but Snapshot, Removed and Log are required. None of its functions may block.
 type Config struct {
 	Self     string
 	Settings func() *config.Config // the current configuration
@@ -64,6 +65,10 @@ const (
 
 // New creates an Announcer. It does nothing until Run is called.
 func New(c Config) *Announcer {
+	if c.Removed == nil {
+		c.Removed = func() bool { return false }
+	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	a := &Announcer{cfg: c, poster: newPoster()}
 	for _, outcome := range []string{countSent, countFailed, countDropped} {
 		a.counts.Add(outcome, 0)
