@@ -97,6 +97,9 @@ func (r *clusterRow) ask(ctx context.Context, m machine) {
 		return
 	}
 	severity, text := worstAlert(alertsOf(o, localHome(cl)))
+	if o.Production.Verdict == wire.VerdictUnknown && nagios[severity].code == exit.OK {
+		severity, text = "unknown", o.Production.Text
+	}
 	r.Cluster = o.Cluster
 	r.State = strings.ToLower(nagios[severity].word)
 	r.Problem = exit.Scrub(text)

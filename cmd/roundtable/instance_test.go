@@ -118,6 +118,18 @@ func TestClustersListsInstancesAndContexts(t *testing.T) {
 	}
 }
 
+func TestClustersIsNotOKWhileProductionIsUnknown(t *testing.T) {
+	h := newSharedHost(t)
+	unknown := wire.Production{Verdict: wire.VerdictUnknown, Text: "Production unknown."}
+	h.start(instance.Default, "main").on("GET /cluster", wire.Overview{Cluster: "main", Production: unknown})
+	_, out, errs := h.run("clusters --output json")
+	var rows []clusterRow
+	must(t, json.Unmarshal([]byte(out), &rows))
+	if len(rows) != 1 || rows[0].State != "unknown" || rows[0].Problem != unknown.Text {
+		t.Errorf("got %s%s, want one cluster whose production is unknown", out, errs)
+	}
+}
+
 func TestErrorsPointToInstances(t *testing.T) {
 	h := newSharedHost(t)
 	h.install(instance.Default, "")
