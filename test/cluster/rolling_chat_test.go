@@ -32,7 +32,7 @@ func (b *sandbox) playReportedOutage(c *chat) {
 	for _, m := range b.Members {
 		box.Must(b.T, b.Thaw(m, drill.Node))
 	}
-	lastMessageSays(saysProducing)
+	lastMessageSays(regexp.MustCompile(`^(Producing|Still producing)\b`)) // the sender may be of the older release
 	b.AwaitHealthy()
 }
 
