@@ -105,7 +105,7 @@ var documentedLimits = map[string]string{
 	"a job's result |":    "fsm.maxJobText maxShortText",
 	"a line of nodeos'":   "node/nodelog.maxLineSize",
 	"a message in":        "manager/support.maxTextBytes",
-	"a notification":      "manager/announce.maxLine maxText",
+	"a notification":      "manager/announce.maxLine maxEventText maxText",
 	"a member's refused":  "fsm.maxFileFaults",
 	"a member's own":      "cluster.maxSharedAlerts",
 	"notifications":       "manager/announce.maxAlerts maxCriticalAlerts",
