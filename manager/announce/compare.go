@@ -53,7 +53,7 @@ func (t *tracker) compare(wishes []*wish, in input) (list []notification) {
 		return w.isSent && w.severity != "" && w.isLocal(in.now) && alert.Of(w.Alert.Code).Outage
 	})
 	list = append(list, t.dueHistory(inOutage, in.now)...)
-	if n, isDue := t.correction(in); isDue && !slices.ContainsFunc(list, t.oursToSend(in)) {
+	if n, isDue := t.correction(wishes, in); isDue && !slices.ContainsFunc(list, t.oursToSend(in)) {
 		list = append(list, n) // any other message makes the same correction
 	}
 	return list
@@ -70,6 +70,11 @@ func inTurn(list []notification) []notification {
 
 // isStanding reports whether this member observes the alert as the receiver has it.
 func (w *wish) isStanding() bool { return w.isSent && w.own != "" && w.fellAt.IsZero() }
+
+// isOpenPage reports whether the receiver was paged for an outage that this member still observes.
+func (w *wish) isOpenPage() bool {
+	return w.isStanding() && w.own == wire.Critical && claimsOutage(w.Alert)
+}
 
 // repeatDue reports whether the open critical alerts must be repeated, and since when.
 func (t *tracker) repeatDue(wishes []*wish, now time.Time) (since time.Time, isDue bool) {
@@ -187,7 +192,7 @@ func (t *tracker) unheardOutage(list []notification, in input) []notification {
 }
 
 // correction compares the verdict with the last message. It returns an event that only corrects that message.
-func (t *tracker) correction(in input) (n notification, isDue bool) {
+func (t *tracker) correction(wishes []*wish, in input) (n notification, isDue bool) {
 	last, anySent := t.log[productionKey]
 	saysFine := last.Production == producing || last.Production == resting
 	wrongSince := t.productionSince
@@ -203,7 +208,7 @@ func (t *tracker) correction(in input) (n notification, isDue bool) {
 	switch t.production {
 	case unknown:
 		n.event.Text = "no member can confirm production"
-		isPaging := slices.ContainsFunc(in.alerts, claimsOutage) && !t.views.agreeOnProducing()
+		isPaging := slices.ContainsFunc(wishes, (*wish).isOpenPage) && !t.views.agreeOnProducing()
 		return n, saysFine && isPaging && wrongFor >= headStart
 	case stopped:
 		began, err := time.Parse(time.RFC3339, in.verdict.Since)

@@ -77,6 +77,10 @@ func TestAnOutageHasOnePageAndOneAllClear(t *testing.T) {
 			[]period{{10, 300, lost, ""}, {100, 300, "", unknown}},
 			[]string{`"yes": begins chain_lost`, `"": happened producing`, `"yes": ended chain_lost`},
 		},
+		"an alert is too brief to page while production is unknown": {
+			[]period{{10, 60, noHolder, ""}, {200, 900, "", unknown}, {400, 403, noHolder, ""}},
+			[]string{`"yes": begins no_holder`, `"yes": ended no_holder`},
+		},
 		"only the verdict knows of it": {
 			[]period{{10, 300, "", stopped}},
 			[]string{`"no": happened producing`, `"yes": happened producing`},

@@ -54,7 +54,7 @@ func keyOf(a wire.Alert) string { return a.Code + "\x00" + alert.KeyMember(a) + 
 
 // settle is the first step. It notes, for the verdict and for each alert, what holds and since when.
 func (t *tracker) settle(in input) {
-	if in.production != t.production {
+	if in.production != t.production || t.productionSince.IsZero() {
 		t.production = in.production
 		t.productionSince = in.now
 	}
