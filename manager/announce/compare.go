@@ -208,8 +208,9 @@ func (t *tracker) correction(wishes []*wish, in input) (n notification, isDue bo
 	switch t.production {
 	case unknown:
 		n.event.Text = "no member can confirm production"
-		isPaging := slices.ContainsFunc(wishes, (*wish).isOpenPage) && !t.views.agreeOnProducing()
-		return n, saysFine && isPaging && wrongFor >= headStart
+		isPaging := slices.ContainsFunc(wishes, (*wish).isOpenPage)
+		peerKnows := t.views.include(producing) || t.views.include(resting) // it would take the correction back
+		return n, saysFine && isPaging && !peerKnows && wrongFor >= headStart
 	case stopped:
 		began, err := time.Parse(time.RFC3339, in.verdict.Since)
 		isOfAnEarlierOutage := last.Time.Before(t.productionSince) && (err != nil || last.Time.Before(began))

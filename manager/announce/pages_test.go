@@ -105,3 +105,27 @@ func TestARepeatKeepsTheAdviceOfALateCause(t *testing.T) {
 		t.Errorf("got %s, want both alerts with their advice", text)
 	}
 }
+
+func TestAMemberThatCannotTellDoesNotContradictOneThatCan(t *testing.T) {
+	for _, seen := range []production{producing, resting} {
+		tr := newTracker()
+		tr.filter.severity = wire.Warning
+		in := input{
+			alerts: []wire.Alert{{Code: wire.AlertNoLeader, Severity: wire.Critical}},
+			others: senders{self: "m1", views: views{"m2": {Production: seen}}},
+		}
+		messages := 0
+		for second := range 300 {
+			in.now = time.Unix(1e9+int64(second), 0)
+			if second == 70 {
+				tr.log.put(productionKey, entry{Production: seen}, in.now)
+			}
+			if len(tr.deliver(in)) > 0 {
+				messages++
+			}
+		}
+		if messages != 1 {
+			t.Errorf("m2 sees %q: got %d messages, want only the page", seen, messages)
+		}
+	}
+}
