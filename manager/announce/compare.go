@@ -128,6 +128,7 @@ func (t *tracker) end(w *wish, in input) (list []notification) {
 		cause := w.cause
 		if w.Alert.Code == wire.AlertMemberDown && t.followsFailover(w.trackedAlert) {
 			cause = codeFailover
+			since = cmp.Or(w.dueSince, w.Began) // the returned member may rank first, and knows nothing of its absence
 		}
 		list = append(list, w.start(cause, since))
 	}

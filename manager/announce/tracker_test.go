@@ -212,3 +212,26 @@ func (t *tracker) deliver(in input) []notification {
 	}
 	return due
 }
+
+func TestTheReturnOfTheFirstSenderDoesNotWaitForIt(t *testing.T) {
+	tr := newTracker()
+	tr.filter.severity = wire.Warning
+	endedAt := 0
+	for second := range 300 {
+		in := input{now: time.Unix(1e9+int64(second), 0), others: senders{self: "m2", count: 1}}
+		if second >= 10 {
+			in.history = []fsm.Event{{Index: 1, At: (1e9 + 10) * 1000, Kind: "lease.released", Subject: "m1"}}
+		}
+		if second >= 60 {
+			in.others.rank = 1
+		} else if second >= 12 {
+			in.alerts = []wire.Alert{{Code: wire.AlertMemberDown, Severity: wire.Warning, Member: "m1"}}
+		}
+		if slices.ContainsFunc(tr.deliver(in), func(n notification) bool { return n.event.State == Ended }) {
+			endedAt = second
+		}
+	}
+	if endedAt < 90 || endedAt > 100 {
+		t.Errorf("got the all-clear at second %d, want it 30 to 40 s after the return at second 60", endedAt)
+	}
+}
