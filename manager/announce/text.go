@@ -42,7 +42,7 @@ func (d draft) compose(events []Event) Message {
 	events = worstFirst(events)
 	m := Message{
 		Cluster: sanitize(d.cluster), Teller: sanitize(d.sender), At: wire.FormatTime(d.now), Severity: wire.Info,
-		Events: events, Dropped: d.dropped, Production: shorten(d.production, maxHeadline),
+		Events: events, Dropped: d.dropped, Production: shorten(oneLine(d.production), maxHeadline),
 	}
 	var paragraphs []string
 	for i, e := range events {
