@@ -164,7 +164,8 @@ func TestFiles(t *testing.T) {
 				continue // the page has the file's text
 			}
 			// A name without a folder refers to the same folder. The links in messages begin at the manual's root.
-			inMessage := strings.Contains(p.text, `"link": "`+name) && files[path.Join("docs", name)]
+			isLink := strings.Contains(p.text, `"link": "`+name) || strings.Contains(p.text, "manual.html?"+name)
+			inMessage := isLink && files[path.Join("docs", name)]
 			if !inMessage && !files[path.Clean(name)] && !files[path.Join(path.Dir(p.file), name)] {
 				t.Errorf("%s:%d: there is no %s", p.file, p.line, name)
 			}
