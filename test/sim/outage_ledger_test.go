@@ -146,8 +146,8 @@ func (l *ledger) hasOutageBy(at time.Time) bool {
 		if d.signed || slotTime(d.slot).After(at) {
 			continue
 		}
-		times := append(missed[d.account], slotTime(d.slot))
-		missed[d.account] = times
+		missed[d.account] = append(missed[d.account], slotTime(d.slot))
+		times := missed[d.account]
 		if len(times) > tolerated && slotTime(d.slot).Sub(times[len(times)-1-tolerated]) <= 10*time.Minute {
 			return true
 		}

@@ -22,7 +22,6 @@ var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81}
 // member runs the real API, announcer and heartbeat (outage_monitor_test.go). What they show and send
 // (outage_record_test.go) must agree with the final chain (outage_ledger_test.go), as outage_rules_test.go defines.
 func TestOutagesAreTold(t *testing.T) {
-	t.Attr("ci", "core")
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
