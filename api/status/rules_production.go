@@ -108,12 +108,17 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
 		timeText(from)).Since(from)
-	if a := s.judge(); a.Verdict == wire.VerdictOut && a.LastMissed >= y.From {
-		d.Detail(", and it has missed our slots since %s", timeText(max(a.Since, y.From).UnixMilli())).
-			Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
+	switch a := s.judge(); {
+	case a.Verdict == wire.VerdictOut && a.LastMissed >= y.From:
+		d.Detail(", and it has missed our slots since %s", timeText(max(a.Since, y.From).UnixMilli()))
+	// If every slot is ours, an idle outside node halts the chain, and no later block proves its misses.
+	case a.Unseen && s.gapless() && s.slot() > y.From+2*chain.WindowSlots:
+		d.Detail(", and none of its recent blocks has arrived")
+	default:
+		d.optionalDetail(": ", y.Reason).Detail(advice)
 		return
 	}
-	d.optionalDetail(": ", y.Reason).Detail(advice)
+	d.Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
 }
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {
