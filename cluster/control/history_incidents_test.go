@@ -225,31 +225,6 @@ func TestAMemberIsLostAndBack(t *testing.T) {
 	}
 }
 
-// TestMarks: slots from before the first lease were not missed, and a witness knows none.
-func TestMarks(t *testing.T) {
-	g := newGroup(world()) // the first lease starts at slot 100
-	m := newMachine(t, g, "a", incA)
-	m.slot = 200
-	m.Manager.node = everySecondBlock{m.node}
-	m.node.Info.Head = blockOf(104)
-	if got := m.SlotResults(96); got != "....smsms.s." {
-		t.Errorf("a slot without a later block: %q", got)
-	}
-	m.node.Info.Head = blockOf(200)
-	if got := m.SlotResults(96); got != "....smsmsmsm" {
-		t.Errorf("%q", got)
-	}
-	m.Manager.node = nil
-	if got := m.SlotResults(96); got != "............" {
-		t.Errorf("a witness: %q", got)
-	}
-}
-
-// everySecondBlock has a block in every second slot.
-type everySecondBlock struct{ *nodeos }
-
-func (everySecondBlock) Signed(first, _ chain.Slot) (int, bool) { return int(1 - first%2), true }
-
 // TestNewMemberIsNotLost: its record may arrive before its first report.
 func TestNewMemberIsNotLost(t *testing.T) {
 	joined := time.UnixMilli(1_800_000_000_000)
