@@ -16,8 +16,9 @@ import (
 	"roundtable/node/nodeapi"
 )
 
-// maxCachedBlocks covers more than two rounds of 21 producers.
-const maxCachedBlocks = 1024
+// maxCachedBlocks covers more than a day, so that slots can be counted after a loss of the quorum even if the node
+// keeps no block log.
+const maxCachedBlocks = 240_000
 
 // pauseRequestTTL is how long the last pause or resume request overrides the monitor's older view.
 const pauseRequestTTL = time.Second
@@ -101,17 +102,17 @@ func (n *Node) View() control.NodeView {
 // peerSyncGrace is how long a node with a stalled head still counts as behind a peer that claims a newer head.
 const peerSyncGrace = 20 * time.Second
 
-// maxFollowLag is how many blocks n.blocks may lag behind the head that get_info reports.
+// maxFollowLag is how many blocks n.slots may lag behind the head that get_info reports.
 const maxFollowLag = 2
 
-// newestUnseen returns the newest slot whose block may be on the chain but is missing from n.blocks. The caller holds
+// newestUnseen returns the newest slot whose block may be on the chain but is missing from n.slots. The caller holds
 // n.mu.
 func (n *Node) newestUnseen(head chain.Block) chain.Slot {
-	switch count := len(n.blocks); {
-	case count == 0 || n.blocks[count-1].Num+maxFollowLag < head.Num:
+	switch count := uint32(len(n.slots)); {
+	case count == 0 || n.firstCached+count-1+maxFollowLag < head.Num:
 		return head.Slot
-	case n.blocks[0].Num > 1:
-		return n.blocks[0].Slot - 1
+	case n.firstCached > 1:
+		return n.slots[0] - 1
 	}
 	return 0
 }
@@ -166,16 +167,16 @@ func (n *Node) Block(ctx context.Context, num uint32) (chain.Block, bool, error)
 func (n *Node) recordBlock(b chain.Block) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i := slices.IndexFunc(n.blocks, func(o chain.Block) bool { return o.Num >= b.Num }); i >= 0 {
-		n.blocks = n.blocks[:i]
+	kept := int(b.Num) - int(n.firstCached)
+	if kept < 0 || kept > len(n.slots) { // after a gap the older blocks cannot be used for counting
+		kept = 0
 	}
-	if len(n.blocks) > 0 && n.blocks[len(n.blocks)-1].Num+1 != b.Num {
-		n.blocks = nil // after a gap the older blocks cannot be used for counting
+	n.slots = n.slots[:kept]
+	if kept == maxCachedBlocks {
+		n.slots = slices.Delete(n.slots, 0, maxCachedBlocks/4)
 	}
-	if len(n.blocks) == maxCachedBlocks {
-		n.blocks = slices.Delete(n.blocks, 0, maxCachedBlocks/4)
-	}
-	n.blocks = append(n.blocks, b)
+	n.firstCached = b.Num - uint32(len(n.slots))
+	n.slots = append(n.slots, b.Slot)
 }
 
 // Signed counts the chain's blocks in the slot range. It returns false if too few blocks are cached, if the cache lags
@@ -188,16 +189,12 @@ func (n *Node) Signed(first, last chain.Slot) (int, bool) {
 func (n *Node) countSigned(v *node.View, first, last chain.Slot) (int, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.blocks) == 0 || n.newestUnseen(v.Head) >= first || (v.Syncing && last > n.blocks[len(n.blocks)-1].Slot) {
+	if len(n.slots) == 0 || n.newestUnseen(v.Head) >= first || (v.Syncing && last > n.slots[len(n.slots)-1]) {
 		return 0, false
 	}
-	count := 0
-	for _, b := range n.blocks {
-		if b.Slot >= first && b.Slot <= last {
-			count++
-		}
-	}
-	return count, true
+	start, _ := slices.BinarySearch(n.slots, first)
+	end, _ := slices.BinarySearch(n.slots, last+1)
+	return max(end-start, 0), true
 }
 
 // ControlGate adapts the gate for the controllers; nil on a reader.

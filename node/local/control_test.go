@@ -43,7 +43,7 @@ func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 	for i := range uint32(3 * maxCachedBlocks) {
 		see(121+i, chain.Slot(231+i))
 	}
-	if len(n.blocks) > maxCachedBlocks {
-		t.Errorf("%d blocks are kept", len(n.blocks))
+	if len(n.slots) > maxCachedBlocks {
+		t.Errorf("%d blocks are kept", len(n.slots))
 	}
 }

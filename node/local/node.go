@@ -61,8 +61,9 @@ type Node struct {
 	stdoutDuplicated atomic.Bool                  // stdout duplicates stderr, as on Leap 5
 
 	mu             sync.Mutex
-	blocks         []chain.Block // the newest blocks of the node's chain, ascending without gaps
-	requestedPause bool          // the last pause state requested from nodeos
+	slots          []chain.Slot // of the newest blocks of the node's chain, ascending without gaps
+	firstCached    uint32       // the number of the first of them
+	requestedPause bool         // the last pause state requested from nodeos
 	requestedAt    time.Time
 
 	forkedAt  time.Time // when nodeos last logged a forked peer
