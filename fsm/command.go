@@ -130,6 +130,8 @@ var kinds = map[string]struct {
 	CorrectTimes{}.Kind():   {decoder[CorrectTimes], rescheduleSince},
 	RescheduleJob{}.Kind():  {decoder[RescheduleJob], rescheduleSince},
 	ReschedulePlan{}.Kind(): {decoder[ReschedulePlan], rescheduleSince},
+
+	ExplainOutage{}.Kind(): {decoder[ExplainOutage], OutagesSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

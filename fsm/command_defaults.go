@@ -14,7 +14,7 @@ func (ExpireBackup) minVersion() uint32      { return 0 }
 func (ExpireTransaction) minVersion() uint32 { return 0 }
 func (FailTrial) minVersion() uint32         { return 0 }
 func (FenceHistory) minVersion() uint32      { return 0 }
-func (FillGap) minVersion() uint32           { return 0 }
+func (ExplainOutage) minVersion() uint32     { return 0 }
 func (ForgetItem) minVersion() uint32        { return 0 }
 func (NoteCrash) minVersion() uint32         { return 0 }
 func (NoteGap) minVersion() uint32           { return 0 }

@@ -209,6 +209,9 @@ func (c *correction) round(r *Round) {
 		r.Windows = withoutFunc(r.Windows, func(w Window) bool { return w.First >= next })
 		r.Final = withoutFunc(r.Final, func(first chain.Slot) bool { return first >= next })
 		r.Hours = withoutFunc(r.Hours, func(h Hour) bool { return h.At > c.now })
+		r.Days = withoutFunc(r.Days, func(d Day) bool { return d.At > c.now })
+		r.Outages = withoutFunc(r.Outages, func(o Outage) bool { return o.Last >= next })
+		r.RecordedSince = min(r.RecordedSince, c.now)
 		c.count++
 	}
 }

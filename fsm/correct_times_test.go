@@ -60,7 +60,7 @@ func TestCorrectTimes(t *testing.T) {
 		{"its expiry", got.Backups["behind"].Expires, now + 6*day},
 		{"date of a job file", got.Jobs["j"].File.Modified, now},
 		{"expiry of an item", got.Jobs["j"].Items[0].Expires, now + day},
-		{"next slot to count", int64(got.Round.nextUncounted()), int64(window)},
+		{"next slot to count", int64(got.Round.NextUncounted()), int64(window)},
 		{"last slot of the lease", int64(got.Lease.Last), int64(s.Lease.Last)},
 	} {
 		if c.got != c.want {

@@ -133,7 +133,15 @@ func TestFreeze(t *testing.T) {
 	start(PutWindow{Window{"alice", first, 12, 12, 0, "ssssssssssss"}})
 	start(SettleWindow{Window{"alice", first, 12, 0, 12, "mmmmmmmmmmmm"}})
 	start(NoteGap{UncountedSlots{first + 12, first + 59}})
-	start(FillGap{UncountedSlots{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}}})
+	start(FillGap{
+		UncountedSlots{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}},
+		Outages{{First: first + 12, Last: first + 23, Missed: 12, Accounts: []string{"alice"}}},
+	})
+	outage := w.live.Round.Outages[len(w.live.Round.Outages)-1]
+	start(ExplainOutage{outage.First, outage.Index + 1, Explanation{Cause: OutageUnknown}})
+	start(ExplainOutage{outage.First, outage.Index, Explanation{
+		OutageMembersDown, []string{"b", "c"}, "a detail", []OutageCause{OutageFailover},
+	}})
 	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
 	start(PatchCluster{ChainID: &otherChain})
 	start(failoverTo(w.live, "b"))
@@ -261,6 +269,7 @@ func frozenStepsOfVersion13() []step {
 		return put
 	}
 	return steps(
+		as(NoteIncident{Name: ChainLost, Text: "lost", Since: 3000, Details: Details{Reason: "no peers"}}),
 		replaceOverlay, as(PatchCluster{Overlay: ptr(""), ReplacesOverlay: ptr(uint64(1))}),
 		grantAgain, releaseWithCause, grantAgain, releaseWithCause, yieldBefore(0), yieldBefore(1),
 		as(RemoveJob{ID: "k", Force: true}), as(RemoveJob{ID: "j", Force: true}),

@@ -8,13 +8,14 @@ const (
 	MemberBack         = "member.back"         // it is reachable again
 	QuorumLost         = "quorum.lost"         // nobody could sign, because the managers had no leader
 	ProductionWithheld = "production.withheld" // a holder's nodeos refused to produce
+	ChainLost          = "chain.lost"          // no node got the other producers' blocks. Since version 13
 )
 
 // NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. If Joins is set,
 // the incident replaces the newest related event, so that recurring incidents do not fill the history. Since version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
-	Subject string `json:"subject,omitempty"` // the member; "" for the quorum
+	Subject string `json:"subject,omitempty"` // the member; "" for the quorum and the chain
 	Text    string `json:"text"`
 	Since   int64  `json:"since"`           // Unix ms
 	Until   int64  `json:"until,omitempty"` // 0: ongoing
@@ -26,7 +27,9 @@ type NoteIncident struct {
 
 func (NoteIncident) Kind() string { return "incident.note" }
 
-func (c NoteIncident) minVersion() uint32 { return c.Details.minVersion() }
+func (c NoteIncident) minVersion() uint32 {
+	return max(c.Details.minVersion(), versionIf(OutagesSince, c.Name == ChainLost))
+}
 
 func (c NoteIncident) clipped() Command {
 	c.Text, c.Details = clip(c.Text), c.Details.clipped()
@@ -38,7 +41,7 @@ func relatedKinds(name string) []string {
 	switch name {
 	case MemberLost, MemberBack:
 		return []string{MemberLost, MemberBack}
-	case QuorumLost, ProductionWithheld:
+	case QuorumLost, ProductionWithheld, ChainLost:
 		return []string{name}
 	}
 	return nil
@@ -59,11 +62,12 @@ func (s *State) Incident(name, subject string) Event {
 func (c NoteIncident) apply(s *State, e Entry) error {
 	_, member := s.Members[c.Subject]
 	last := s.Incident(c.Name, c.Subject)
-	open := c.Name == MemberLost || c.Name == ProductionWithheld
+	open := c.Name == MemberLost || c.Name == ProductionWithheld || c.Name == ChainLost
+	ofCluster := c.Name == QuorumLost || c.Name == ChainLost
 	switch {
 	case relatedKinds(c.Name) == nil:
 		return ErrConfig.with("unknown kind of incident %q", clip(c.Name))
-	case (c.Name == QuorumLost) != (c.Subject == ""), c.Subject != "" && !member:
+	case ofCluster != (c.Subject == ""), c.Subject != "" && !member:
 		return ErrMember.with("%q", clip(c.Subject))
 	case c.Since <= 0, c.Until == 0 && !open, c.Until != 0 && c.Until < c.Since, c.Until != 0 && c.Name == MemberLost, c.Times < 0:
 		return ErrConfig.with("an incident's times or count are out of range: from %d to %d, %d times",

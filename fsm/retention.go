@@ -16,7 +16,7 @@ const (
 	maxCritical  = 32 // critical alarms
 	maxWarnings  = 32 // other alarms
 	maxFailovers = 32
-	maxOutages   = 16 // lost members, lost quorums, withheld production, recoveries
+	maxOutages   = 16 // lost members, quorums and chains, withheld production, recoveries
 	maxMissed    = 32 // ranges with missed slots that belong to no retained failover or outage
 
 	// A failover or an outage keeps its related lines: the member's loss and return, and the missed slots.
@@ -57,7 +57,7 @@ func classOf(e Event) retentionClass {
 		if e.Details().Cause == CauseFailover {
 			return classFailover
 		}
-	case MemberLost, QuorumLost, ProductionWithheld, "cluster.recovered":
+	case MemberLost, QuorumLost, ProductionWithheld, ChainLost, "cluster.recovered":
 		return classOutage
 	case MemberBack:
 		return classReturn

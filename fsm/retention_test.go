@@ -34,7 +34,7 @@ var floods = map[string]func(s *State, i int) []Command{
 	"other critical": func(_ *State, i int) []Command { return []Command{critical("superseded", fmt.Sprint(i))} },
 	"same critical":  func(*State, int) []Command { return []Command{critical("doubled", "bob")} },
 	"missed slots": func(s *State, _ int) []Command {
-		return []Command{PutWindow{missedWindow(s.Round.nextUncounted()+1200, 1)}}
+		return []Command{PutWindow{missedWindow(s.Round.NextUncounted()+1200, 1)}}
 	},
 	"lost members": func(*State, int) []Command { return []Command{lost("c"), returned("c")} },
 }

@@ -36,6 +36,11 @@ type Round struct {
 	Final   []chain.Slot     `json:"final,omitempty"`   // first slots of the Windows whose counts are final
 	Gaps    []UncountedSlots `json:"gaps,omitempty"`    // uncounted slot ranges, oldest first, bounded
 	Skipped chain.Slot       `json:"skipped,omitempty"` // last slot of the newest gap, even if it was filled later
+
+	// Since version 13:
+	Days          []Day   `json:"days,omitempty"`           // what Hours no longer has, oldest first, bounded; see Totals
+	Outages       Outages `json:"outages,omitempty"`        // bounded
+	RecordedSince int64   `json:"recorded_since,omitempty"` // Unix ms; the slots counted earlier are in no outage
 }
 
 // ProducerRound is one producer's status in the round.
@@ -130,29 +135,34 @@ func (s *State) putWindow(e Entry, w Window) error {
 		return ErrRound.with("the slots %q of the window at %d do not match its counts: signed %d, missed %d",
 			clip(w.Slots), w.First, w.Signed, w.Missed)
 	}
-	for i, o := range s.Round.Windows {
-		if o.First == w.First {
-			if o.Slots != "" && w.Slots == "" {
-				w.Slots = strings.Repeat(".", chain.WindowSlots) // already included in the hourly total
-			}
-			next := make([]Window, len(s.Round.Windows))
-			copy(next, s.Round.Windows)
-			next[i] = w
-			s.Round.Windows = next
-			s.addWindowToHour(w, o)
-			s.recordMissed(e, w, o.Missed)
-			return nil
+	windows := slices.Clone(s.Round.Windows)
+	var before Window
+	switch i, stored := slices.BinarySearchFunc(windows, w, byFirstSlot); {
+	case stored:
+		before = windows[i]
+		if before.Slots != "" && w.Slots == "" {
+			w.Slots = strings.Repeat(".", chain.WindowSlots) // already included in the hourly total
 		}
-	}
-	if n := len(s.Round.Windows); n >= maxWindows && w.First < s.Round.Windows[0].First {
+		windows[i] = w
+	case i == 0 && len(windows) >= maxWindows:
 		return ErrRound.with("the window from slot %d is older than all stored windows", w.First)
+	default:
+		windows = slices.Insert(windows, i, w)
 	}
-	s.Round.Windows = appendBounded(s.Round.Windows, w, maxWindows)
-	slices.SortFunc(s.Round.Windows, func(a, b Window) int { return cmp.Compare(a.First, b.First) })
-	s.addWindowToHour(w, Window{})
-	s.recordMissed(e, w, 0)
+	if len(windows) > maxWindows {
+		s.uncountIfDoubtful(windows[0], windows[1].First)
+		windows = windows[1:]
+	}
+	s.Round.Windows = windows
+	s.addWindowToHour(w, before)
+	s.recordWindow(e, w, before)
+	if w.Missed > before.Missed {
+		s.record(e, w.event("round.missed"))
+	}
 	return nil
 }
+
+func byFirstSlot(a, b Window) int { return cmp.Compare(a.First, b.First) }
 
 func (w Window) slotsMatchCounts() bool {
 	signed := strings.Count(w.Slots, "s")
@@ -172,21 +182,31 @@ func (s *State) addWindowToHour(w, before Window) {
 	if before.Slots == "" {
 		before = Window{}
 	}
+	s.addToHour(Hour{w.Hour().At, w.Due - before.Due, w.Signed - before.Signed, w.Missed - before.Missed})
+}
+
+// Hour returns the window's share of its hourly total.
+func (w Window) Hour() Hour {
 	at := w.First.UnixMilli()
-	s.addToHour(Hour{at - at%hour, w.Due - before.Due, w.Signed - before.Signed, w.Missed - before.Missed})
+	return Hour{at - at%hour, w.Due, w.Signed, w.Missed}
+}
+
+// AddHour adds counts to their hour in a sorted list, in place.
+func AddHour(hours []Hour, add Hour) []Hour {
+	i, found := slices.BinarySearchFunc(hours, add.At, func(h Hour, at int64) int { return cmp.Compare(h.At, at) })
+	if !found {
+		return slices.Insert(hours, i, add)
+	}
+	h := hours[i]
+	hours[i] = Hour{h.At, h.Due + add.Due, h.Signed + add.Signed, h.Missed + add.Missed}
+	return hours
 }
 
 func (s *State) addToHour(add Hour) {
-	i, found := slices.BinarySearchFunc(s.Round.Hours, add.At, func(h Hour, at int64) int { return cmp.Compare(h.At, at) })
-	hours := make([]Hour, 0, len(s.Round.Hours)+1)
-	hours = append(hours, s.Round.Hours...)
-	if !found {
-		hours = slices.Insert(hours, i, Hour{At: add.At})
+	hours := AddHour(slices.Clone(s.Round.Hours), add)
+	if len(hours) > maxHours && s.useVersion(OutagesSince) {
+		s.addToDay(hours[0].day())
 	}
-	h := &hours[i]
-	h.Due += add.Due
-	h.Signed += add.Signed
-	h.Missed += add.Missed
 	s.Round.Hours = hours[max(0, len(hours)-maxHours):]
 }
 
@@ -196,12 +216,5 @@ func (w Window) event(kind string) Event {
 		Kind: kind, Subject: w.Producer,
 		Text: fmt.Sprintf("%d of %d slots in the window from slot %d", w.Missed, w.Due, w.First),
 		Data: Details{First: w.First, Last: w.First.WindowLast(), Due: w.Due, Missed: w.Missed},
-	}
-}
-
-// recordMissed adds a history line when a window has more missed slots than before.
-func (s *State) recordMissed(e Entry, w Window, before int) {
-	if w.Missed > before {
-		s.record(e, w.event("round.missed"))
 	}
 }

@@ -7,7 +7,11 @@ import (
 	"roundtable/chain"
 )
 
-const maxGaps = 16
+// Limits on Round.Gaps. A gap that is dropped no longer shows in a report.
+const (
+	maxGaps         = 1000
+	maxGapsBefore13 = 16
+)
 
 // UncountedSlots is a range of whole windows in which nobody counted our slots.
 type UncountedSlots struct {
@@ -34,10 +38,11 @@ type NoteGap struct {
 	Gap UncountedSlots `json:"gap"`
 }
 
-// FillGap adds a member's local slot counts for all or part of a gap to the totals. Since version 6.
+// FillGap adds the counts for all or part of a gap to the totals. Since version 6.
 type FillGap struct {
-	Gap   UncountedSlots `json:"gap"`
-	Hours []Hour         `json:"hours"`
+	Gap     UncountedSlots `json:"gap"`
+	Hours   []Hour         `json:"hours"`
+	Outages Outages        `json:"outages,omitempty"` // the missed slots among them. Since version 13
 }
 
 func (SettleWindow) Kind() string { return "round.settle" }
@@ -45,6 +50,8 @@ func (SettleWindow) Kind() string { return "round.settle" }
 func (NoteGap) Kind() string { return "round.gap" }
 
 func (FillGap) Kind() string { return "round.fill" }
+
+func (c FillGap) minVersion() uint32 { return versionIf(OutagesSince, len(c.Outages) > 0) }
 
 func (c SettleWindow) apply(s *State, e Entry) error {
 	w := c.Window
@@ -70,19 +77,52 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 
 func (c NoteGap) apply(s *State, e Entry) error {
 	g := c.Gap
-	if !g.isValid() || g.First < s.Round.nextUncounted() {
+	if !g.isValid() || g.First < s.Round.NextUncounted() {
 		return ErrRound.with("cannot record a gap from slot %d to %d when the next slot to count is %d",
-			g.First, g.Last, s.Round.nextUncounted())
+			g.First, g.Last, s.Round.NextUncounted())
 	}
 	s.Round.Skipped = g.Last
-	if n := len(s.Round.Gaps); n > 0 && s.Round.Gaps[n-1].Last+1 == g.First {
-		s.Round.Gaps = slices.Clone(s.Round.Gaps)
-		s.Round.Gaps[n-1].Last = g.Last
-		return nil
+	if extended := s.addGap(g); !extended {
+		s.addHistory(e, "round.uncounted", "", "nobody counted our slots from slot %d on", g.First)
 	}
-	s.Round.Gaps = appendBounded(s.Round.Gaps, g, maxGaps)
-	s.addHistory(e, "round.uncounted", "", "nobody counted our slots from slot %d on", g.First)
 	return nil
+}
+
+// addGap adds a gap, or extends the one that ends just before it.
+func (s *State) addGap(g UncountedSlots) (extended bool) {
+	gaps := slices.Clone(s.Round.Gaps)
+	i := len(gaps)
+	for i > 0 && gaps[i-1].First > g.First {
+		i--
+	}
+	if extended = i > 0 && gaps[i-1].Last+1 == g.First; extended {
+		gaps[i-1].Last = g.Last
+	} else {
+		gaps = slices.Insert(gaps, i, g)
+	}
+	s.setGaps(gaps)
+	return extended
+}
+
+func (s *State) setGaps(gaps []UncountedSlots) {
+	limit := maxGapsBefore13
+	if s.useVersion(OutagesSince) {
+		limit = maxGaps
+	}
+	s.Round.Gaps = gaps[max(0, len(gaps)-limit):]
+}
+
+// uncountIfDoubtful handles a window that leaves Round.Windows, and so can no longer be corrected. A node that is cut off
+// signs window after window on a fork of its own. So a signed window that never became final turns into a gap, which is
+// counted again from the irreversible chain. next is the first slot of the next stored window.
+func (s *State) uncountIfDoubtful(w Window, next chain.Slot) {
+	schedule := s.Round.Schedule
+	isDoubtful := w.Signed == chain.WindowSlots && w.Slots != "" && !s.Round.IsFinal(w.First)
+	ours, scheduled := (w.First + chain.WindowSlots).Next(schedule, s.Cluster.Ours)
+	if isDoubtful && scheduled && !chain.Gapless(schedule, s.Cluster.Ours) && s.useVersion(OutagesSince) {
+		s.addWindowToHour(Window{First: w.First, Slots: w.Slots}, w)
+		s.addGap(UncountedSlots{w.First, min(ours, next) - 1})
+	}
 }
 
 func (c FillGap) apply(s *State, e Entry) error {
@@ -101,12 +141,17 @@ func (c FillGap) apply(s *State, e Entry) error {
 		sum.Due += h.Due
 		sum.Missed += h.Missed
 	}
+	for _, o := range c.Outages {
+		if !g.Contains(o.First) || !g.Contains(o.Last) || o.First > o.Last || o.Missed <= 0 {
+			return ErrRound.with("inconsistent outage from slot %d to %d: %d missed", o.First, o.Last, o.Missed)
+		}
+		s.addOutage(e, Outage{First: o.First, Last: o.Last, Missed: o.Missed, Accounts: o.Accounts})
+	}
 	old := s.Round.Gaps[i]
 	rest := slices.DeleteFunc([]UncountedSlots{{old.First, g.First - 1}, {g.Last + 1, old.Last}}, func(o UncountedSlots) bool {
 		return o.First < old.First || o.Last > old.Last || o.First > o.Last
 	})
-	gaps := slices.Concat(s.Round.Gaps[:i], rest, s.Round.Gaps[i+1:])
-	s.Round.Gaps = gaps[max(0, len(gaps)-maxGaps):]
+	s.setGaps(slices.Concat(s.Round.Gaps[:i], rest, s.Round.Gaps[i+1:]))
 	s.record(e, Event{
 		Kind: "round.filled", Data: Details{First: g.First, Last: g.Last, Due: sum.Due, Missed: sum.Missed},
 		Text: fmt.Sprintf("%d of %d slots were missed from slot %d to %d", sum.Missed, sum.Due, g.First, g.Last),
@@ -131,11 +176,11 @@ func (r Round) IsUncounted(first chain.Slot) bool {
 	if _, ok := r.Counted(first); ok {
 		return false
 	}
-	return first >= r.nextUncounted() || slices.ContainsFunc(r.Gaps, func(g UncountedSlots) bool { return g.Contains(first) })
+	return first >= r.NextUncounted() || slices.ContainsFunc(r.Gaps, func(g UncountedSlots) bool { return g.Contains(first) })
 }
 
-// nextUncounted returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.
-func (r Round) nextUncounted() chain.Slot {
+// NextUncounted returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.
+func (r Round) NextUncounted() chain.Slot {
 	var next chain.Slot
 	if r.Skipped != 0 {
 		next = r.Skipped + 1
@@ -157,15 +202,19 @@ func (s *State) NextToCount(from chain.Slot) (chain.Slot, bool) {
 	if len(s.Past) > 0 {
 		first = s.Past[0].First
 	}
-	if s.Round.nextUncounted() != 0 { // a counted window implies a lease, even if Past has dropped it
-		first = s.Round.nextUncounted()
+	if s.Round.NextUncounted() != 0 { // a counted window implies a lease, even if Past has dropped it
+		first = s.Round.NextUncounted()
 	}
-	for _, e := range slices.Backward(s.History) {
-		if e.Kind == "round.schedule" {
-			first = max(first, chain.SlotAt(e.At))
-			break
+	first = (max(first, from, s.ScheduleSince()) + chain.WindowSlots - 1).WindowFirst()
+	return first.Next(s.Round.Schedule, s.Cluster.Ours)
+}
+
+// ScheduleSince returns the slot in which the state got the present schedule; 0 if the history no longer tells.
+func (s *State) ScheduleSince() chain.Slot {
+	for i := len(s.History) - 1; i >= 0; i-- {
+		if e := &s.History[i]; e.Kind == "round.schedule" { // not copied, since controllers ask several times a slot
+			return chain.SlotAt(e.At)
 		}
 	}
-	first = (max(first, from) + chain.WindowSlots - 1).WindowFirst()
-	return first.Next(s.Round.Schedule, s.Cluster.Ours)
+	return 0
 }

@@ -39,8 +39,8 @@ func TestAGapIsFilledOnce(t *testing.T) {
 	refuses(t, s, NoteGap{UncountedSlots{1200, 1211}}, NoteGap{UncountedSlots{1213, 1223}}, NoteGap{})
 	s = must(t, must(t, s, NoteGap{UncountedSlots{1212, 1235}}), NoteGap{UncountedSlots{1236, 1259}})
 	at := chain.Slot(1224).UnixMilli() / hour * hour
-	fill := FillGap{UncountedSlots{1224, 1235}, []Hour{{at, 12, 0, 12}}}
-	refuses(t, s, PutWindow{Window{"alice", 1224, 12, 12, 0, ""}}, FillGap{fill.Gap, []Hour{{at + hour, 12, 0, 12}}})
+	fill := FillGap{Gap: UncountedSlots{1224, 1235}, Hours: []Hour{{at, 12, 0, 12}}}
+	refuses(t, s, PutWindow{Window{"alice", 1224, 12, 12, 0, ""}}, FillGap{Gap: fill.Gap, Hours: []Hour{{at + hour, 12, 0, 12}}})
 	s = must(t, s, fill)
 	if !slices.Equal(s.Round.Gaps, []UncountedSlots{{1212, 1223}, {1236, 1259}}) || s.Round.Hours[0].Missed != 12 || s.Round.IsUncounted(1224) {
 		t.Errorf("got round %+v, want gaps 1212-1223 and 1236-1259, 12 slots missed, and 1224 counted", s.Round)

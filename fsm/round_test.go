@@ -61,7 +61,7 @@ var roundRules = []rule{
 var hourRules = []rule{
 	{name: "a window without slots is in no hour", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return s.Round.Hours == nil && s.Level == 0 }},
 	{name: "a window with slots", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 11, 1, "ssssmsssssss"}}, check: func(s *State) bool {
-		return len(s.Round.Hours) == 1 && s.Round.Hours[0] == Hour{chain.EpochMillis, 12, 11, 1} && s.Level == 5
+		return len(s.Round.Hours) == 1 && s.Round.Hours[0] == Hour{chain.EpochMillis, 12, 11, 1} && s.Level == OutagesSince
 	}},
 	{name: "slots that say something else", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, "ssssmsssssss"}}, want: ErrRound},
 	{name: "slots of another alphabet", on: withoutLease, do: PutWindow{Window{"alice", 1200, 11, 11, 0, "sssssssssss?"}}, want: ErrRound},
