@@ -15,7 +15,7 @@ const emptyWindowSlots = 8
 // planIsolation examines the last round of a node's chain. The node is isolated if that round lacks blocks from more
 // than a third of the producers, which stops finality, or from all other producers. before is the previous result.
 func planIsolation(
-	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
+	s *fsm.State, n NodeView, owner ownerFinder, blocks blockCounter, now chain.Slot, before health.Isolation,
 ) health.Isolation {
 	round := roundSlots(n.Schedule)
 	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyWindowSlots {
@@ -26,7 +26,7 @@ func planIsolation(
 	others := 0
 	for back := chain.Slot(0); back < round; back += chain.WindowSlots {
 		first := (now - emptyWindowSlots).WindowFirst() - back
-		if s.Cluster.Ours(n.Schedule[first.Owner(len(n.Schedule))]) {
+		if name, known := owner(first); !known || s.Cluster.Ours(name) { // the schedule may have changed since
 			continue
 		}
 		others++
@@ -51,7 +51,7 @@ const rejoinSlots = 3 * countIntervalSlots
 
 // updateIsolation records whether the node is isolated, for this member's reports.
 func (c *reportController) updateIsolation(s *fsm.State, now chain.Slot) {
-	next := planIsolation(s, c.node.View(), c.node.Signed, now, c.last.Isolation)
+	next := planIsolation(s, c.node.View(), c.seenBlocks.owner, c.node.Signed, now, c.last.Isolation)
 	if next.Absent > 0 {
 		c.isolated = now
 	}

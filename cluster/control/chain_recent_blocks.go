@@ -57,6 +57,17 @@ func (k *recentBlocks) search(slot chain.Slot) (int, bool) {
 	})
 }
 
+// confirmed returns a block if it has been seen, and otherwise zero. Until then, the blocks seen so far may belong to
+// another fork.
+func (k *recentBlocks) confirmed(b chain.Block) chain.Block {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if i, found := k.search(b.Slot); found && k.blocks[i].block.Num == b.Num {
+		return b
+	}
+	return chain.Block{}
+}
+
 func (k *recentBlocks) recordSchedule(n NodeView) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -99,6 +110,14 @@ func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 		return next.owner(slot), true
 	}
 	return "", false
+}
+
+// mayOwn reports whether one of the last two schedules gives a slot to us, or none is known.
+func (k *recentBlocks) mayOwn(ours func(string) bool, slot chain.Slot) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	recent := k.schedules[max(0, len(k.schedules)-2):]
+	return len(recent) == 0 || slices.ContainsFunc(recent, func(t seenSchedule) bool { return ours(t.owner(slot)) })
 }
 
 // near returns the closest blocks at or before, and at or after, a slot. k.mu is held.

@@ -27,7 +27,8 @@ func TestPlanRecount(t *testing.T) {
 		if tc.final {
 			s.Round.Final = []chain.Slot{120}
 		}
-		local := localChain{final: tc.lib, signed: func(_, _ chain.Slot) (int, bool) { return 0, !tc.forgot }}
+		blocks := func(_, _ chain.Slot) (int, bool) { return 0, !tc.forgot }
+		local := localChain{head: 132, final: tc.lib, cached: blocks, signed: blocks}
 		if got := planRecount(s, local, tc.holds); got != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -49,8 +50,7 @@ func TestPlanGap(t *testing.T) {
 		"the node has few blocks": {now: 400, remembered: 245, want: fsm.UncountedSlots{First: 120, Last: 251}},
 	} {
 		signed := func(first, _ chain.Slot) (int, bool) { return 0, first >= tc.remembered }
-		next, _ := planWindow(s, tc.now, owner, signed)
-		if got, _ := planGap(s, tc.now, next.First, owner, signed); got.Gap != tc.want {
+		if _, got := planWindow(s, tc.now, owner, signed); got != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -61,16 +61,17 @@ func TestAWindowOfARemovedProducerIsNotRecounted(t *testing.T) {
 	s := fsm.New()
 	s.Cluster.Producers = []string{"bp"}
 	s.Round.Windows = []fsm.Window{
-		{Producer: "removed", First: 120, Due: 12, Signed: 12},
-		{Producer: "bp", First: 132, Due: 12, Signed: 12},
+		{Producer: "removed", First: 120, Due: 12, Signed: 12, Slots: "ssssssssssss"},
+		{Producer: "bp", First: 132, Due: 12, Signed: 12, Slots: "ssssssssssss"},
 	}
 	noBlocks := func(_, _ chain.Slot) (int, bool) { return 0, true }
-	local := localChain{head: 200, final: 200, signed: noBlocks}
-	want := fsm.Window{Producer: "bp", First: 132, Due: 12, Missed: 12}
+	local := localChain{head: 200, final: 200, cached: noBlocks, signed: noBlocks}
+	want := fsm.Window{Producer: "bp", First: 132, Due: 12, Missed: 12, Slots: "mmmmmmmmmmmm"}
 	if got := planRecount(s, local, true); got != (fsm.SettleWindow{Window: want}) {
 		t.Errorf("irreversible: got %+v, want %+v", got, want)
 	}
-	if got, _ := planOrphaned(s, local); got != want {
+	local.final = 0
+	if got := planRecount(s, local, true); got != (fsm.PutWindow{Window: want}) {
 		t.Errorf("after a fork switch: got %+v, want %+v", got, want)
 	}
 }

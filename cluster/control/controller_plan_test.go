@@ -392,8 +392,13 @@ func TestPlanWindow(t *testing.T) {
 		{"unknown is not guessed", 112, none, fsm.Window{}, false},
 		{"a whole window", 124, all, fsm.Window{Producer: "bp", First: 108, Due: 12, Signed: 12, Slots: "ssssssssssss"}, true},
 	} {
-		if got, ok := planWindow(s, c.now, func(chain.Slot) (string, bool) { return "bp", true }, c.signed); ok != c.ok || got != c.want {
-			t.Errorf("%s: %+v %v, want %+v", c.name, got, ok, c.want)
+		if c.want.First > 96 {
+			s.Round.Windows = []fsm.Window{{First: 96}}
+		}
+		m := &Manager{}
+		m.seenBlocks.recordSchedule(NodeView{Schedule: []string{"bp"}})
+		if got, _ := planWindow(s, c.now, m.dueOwner(s), c.signed); (got.Due > 0) != c.ok || got != c.want {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
 }

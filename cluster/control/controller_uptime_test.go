@@ -28,10 +28,9 @@ func TestCountingSlotsDoesNotGrowWithUptime(t *testing.T) {
 				count++
 				return 0, true
 			}
-			w, _ := planWindow(c.s, now, owner, signed)
-			planGap(c.s, now, w.First, owner, signed)
+			planWindow(c.s, now, owner, signed)
 			node := NodeView{Schedule: c.s.Round.Schedule, Head: blockOf(130)}
-			planIsolation(c.s, node, signed, now, health.Isolation{})
+			planIsolation(c.s, node, owner, signed, now, health.Isolation{})
 			return count
 		}
 		if early, late := lookups(hour), lookups(30*24*hour); late != early || early == 0 {

@@ -50,7 +50,7 @@ func (c *historyLogger) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 // member proposed it.
 func (c *historyLogger) concerns(e fsm.Event) bool {
 	switch e.Kind {
-	case fsm.QuorumLost, fsm.ProductionYielded, fsm.ProductionReclaimed:
+	case fsm.QuorumLost, fsm.ChainLost, fsm.ProductionYielded, fsm.ProductionReclaimed:
 		return true
 	}
 	clusterWide := strings.HasPrefix(e.Kind, "cluster.") || strings.HasPrefix(e.Kind, "alarm.")
@@ -83,7 +83,7 @@ func levelOf(e fsm.Event) slog.Level {
 		return slog.LevelError
 	case e.Kind == "lease.released", e.Kind == "operation.failed", e.Kind == "operation.expired", e.Kind == "operation.fault", e.Kind == roundMissed, e.Kind == "backup.damaged",
 		e.Kind == fsm.MemberLost, e.Kind == fsm.QuorumLost, e.Kind == fsm.ProductionWithheld, e.Kind == "job.failing",
-		e.Kind == "job.in_doubt":
+		e.Kind == "job.in_doubt", e.Kind == fsm.ChainLost:
 		return slog.LevelWarn
 	}
 	return slog.LevelInfo

@@ -129,7 +129,8 @@ func TestPlanIsolation(t *testing.T) {
 		blocks := func(first, _ chain.Slot) (int, bool) {
 			return strings.Count(n.Schedule[first.Owner(len(round))], "#"), true
 		}
-		if got := planIsolation(s, n, blocks, 51*length, health.Isolation{}); got.Absent != absent {
+		owner := func(slot chain.Slot) (string, bool) { return n.Schedule[slot.Owner(len(n.Schedule))], true }
+		if got := planIsolation(s, n, owner, blocks, 51*length, health.Isolation{}); got.Absent != absent {
 			t.Errorf("%s: %+v, want %d absent", round, got, absent)
 		}
 	}

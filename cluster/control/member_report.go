@@ -36,6 +36,7 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	c.clocks.observe(c.cluster.Peers(), c.id, c.now())
 	now := c.slotNow()
 	if c.node != nil && now != c.slot {
+		c.seenBlocks.recordSchedule(c.node.View())
 		c.updateIsolation(s, now)
 		c.updateMarks(s, now)
 	}
@@ -49,13 +50,17 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	return c.untilSlot(now + 1), nil
 }
 
-// updateMarks records what the node's chain says about our latest windows, for this member's reports.
+// updateMarks records what the node's chain says about our latest windows, for this member's reports. They include the
+// windows that the cluster has not counted, as without a quorum.
 func (c *reportController) updateMarks(s *fsm.State, now chain.Slot) {
 	n := c.node.View()
-	marks := production.Read(production.Chain{
+	local := production.Chain{
 		Schedule: n.Schedule, Ours: s.Cluster.Ours, Final: n.FinalSlot, Owner: c.seenBlocks.owner, Blocks: c.node.Signed,
-	}, now)
-	c.marks.Store(&marks)
+	}
+	if next, ok := s.NextToCount(0); ok {
+		local.Since = max(next, now-min(now, production.PeriodSlots))
+	}
+	c.marks.Store(new(production.Read(local, now)))
 }
 
 // differsMaterially reports whether two reports differ, ignoring fields that change with every block.

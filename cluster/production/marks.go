@@ -71,13 +71,14 @@ type Chain struct {
 	Schedule []string
 	Ours     func(account string) bool
 	Final    chain.Slot // the slot of the last irreversible block; 0: unknown
+	Since    chain.Slot // 0, or the first slot to mark if that is more than two rounds ago
 	// Owner returns the producer of a slot.
 	Owner func(chain.Slot) (account string, known bool)
 	// Blocks counts the blocks in a range of slots.
 	Blocks func(first, last chain.Slot) (count int, known bool)
 }
 
-// Read marks our windows of the last two rounds, and the one in progress.
+// Read marks our windows of the last two rounds or since c.Since, and the one in progress.
 //
 // A node shows its own blocks even if the chain drops them every round, and a node that is cut off lacks blocks that
 // were signed. So a slot is signed or missed only once the chain has gone past it: another producer has built on it, or
@@ -85,7 +86,8 @@ type Chain struct {
 func Read(c Chain, now chain.Slot) (marks Marks) {
 	gapless := chain.Gapless(c.Schedule, c.Ours)
 	passed := false
-	for back := range min(2*uint64(len(c.Schedule)), now.Window()) + 1 {
+	windows := max(2*uint64(len(c.Schedule)), now.Window()-min(cmp.Or(c.Since, now), now).Window())
+	for back := range min(windows, now.Window()) + 1 {
 		first := now.WindowFirst() - chain.Slot(back)*chain.WindowSlots
 		account, known := c.Owner(first)
 		if !known {
@@ -95,7 +97,7 @@ func Read(c Chain, now chain.Slot) (marks Marks) {
 			passed = passed || c.hasBlocks(first)
 			continue
 		}
-		slots := c.unconfirmedMarks(first)
+		slots := BlockMarks(first, c.Blocks)
 		for i, mark := range slices.Backward(slots) {
 			lasting := gapless || first+chain.Slot(i) <= c.Final
 			passed = passed || (mark == Unconfirmed && lasting)
@@ -117,15 +119,16 @@ func (c Chain) hasBlocks(first chain.Slot) bool {
 	return known && count > 0
 }
 
-// unconfirmedMarks marks a window by the node's blocks alone. Most windows are full or empty, which takes one query.
-func (c Chain) unconfirmedMarks(first chain.Slot) []byte {
-	total, known := c.Blocks(first, first.WindowLast())
+// BlockMarks marks a window by a node's blocks alone, so none is Signed. Most windows are full or empty, which takes
+// one query.
+func BlockMarks(first chain.Slot, blocks func(first, last chain.Slot) (count int, known bool)) []byte {
+	total, known := blocks(first, first.WindowLast())
 	uniform := known && total%chain.WindowSlots == 0
 	marks := make([]byte, chain.WindowSlots)
 	for i := range marks {
 		count := total
 		if !uniform {
-			count, known = c.Blocks(first+chain.Slot(i), first+chain.Slot(i))
+			count, known = blocks(first+chain.Slot(i), first+chain.Slot(i))
 		}
 		switch {
 		case !known:
