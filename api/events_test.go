@@ -252,6 +252,7 @@ func TestAlertEvents(t *testing.T) {
 		s.cfg.Now = func() time.Time { return now.Add(time.Since(start)) }
 		state := *w.State
 		state.Lease.Last += 1000
+		state.Round.Skipped = state.Lease.Last // so that no window is overdue
 		holder := w.Reports["a"]
 		holder.Report.At = state.Lease.Last.UnixMilli() // or else a lease that long counts as granted by a wrong clock
 		holder.Report.Signed.Slot = state.Lease.Last    // or else it has missed its slots

@@ -142,7 +142,6 @@ func (w *world) Removed() bool                        { return w.removed }
 func (w *world) OperationReason(uint64) string        { return w.waiting }
 func (w *world) PlanReason(string) string             { return w.waiting }
 func (w *world) DoubleSignCount() uint64              { return w.doubled }
-func (w *world) SlotResults(chain.Slot) string        { return "" }
 func (w *world) ProducerOf(chain.Slot) (string, bool) { return w.owner, w.owner != "" }
 
 func (w *world) LeaseDecision() (string, control.LeaseCause) { return w.reason, control.LeaseOther }

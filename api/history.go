@@ -11,16 +11,16 @@ import (
 
 // getHistory lists events, newest first. With ?incidents=true it lists one event per incident instead.
 func (s *Server) getHistory(r *Request) (Response, error) {
-	history := s.state().History
+	state := s.state()
 	incidents := r.URL.Query().Get("incidents")
 	if incidents != "" && incidents != "true" && incidents != "false" {
 		return Response{}, badInput("?incidents=true", "incidents must be true or false, not %.32q", incidents)
 	}
 	if incidents == "true" {
-		return limited(r, status.Incidents(history, s.cfg.Now().UnixMilli()))
+		return limited(r, status.Incidents(state, s.cfg.Now().UnixMilli()))
 	}
 	list := []wire.Event{}
-	for _, e := range slices.Backward(history) {
+	for _, e := range slices.Backward(state.History) {
 		list = append(list, status.Event(e))
 	}
 	return limited(r, list)

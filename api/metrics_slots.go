@@ -34,7 +34,7 @@ const assumeFinalAfter = 4 * time.Minute
 // signed slot is added only when its window is final. A missed slot is added immediately, since alerts depend on it.
 type slotCounters struct {
 	after                          chain.Slot
-	added                          map[chain.Slot]addedWindow // windows still in the replicated or the local count
+	added                          map[chain.Slot]addedWindow // the recent and the stored windows
 	due, signed, missed, recovered int
 }
 
@@ -58,29 +58,21 @@ func (c *slotCounters) collect(v *status.Snapshot, out metrics.Writer) {
 }
 
 func (c *slotCounters) update(v *status.Snapshot) {
-	windows := map[chain.Slot]fsm.Window{}
-	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // replicated overrides local
-		for _, w := range list {
-			if w.First > c.after {
-				windows[w.First] = w
-			}
-		}
+	if c.added == nil {
+		c.added = map[chain.Slot]addedWindow{}
 	}
-	added := make(map[chain.Slot]addedWindow, len(windows))
-	for first, w := range windows {
-		a := c.added[first]
-		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.IsUncounted(first) && a.newest.Due > 0 {
-			w = a.newest // keep the last replicated count, which may include corrections
+	for _, w := range v.Windows() {
+		if w.First > c.after {
+			c.added[w.First] = c.add(c.added[w.First], w, false)
 		}
-		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > assumeFinalAfter.Milliseconds()
-		added[first] = c.add(a, w, final)
 	}
 	for first, a := range c.added {
-		if _, kept := added[first]; !kept {
-			c.add(a, a.newest, true)
+		age := v.Now.Sub(time.UnixMilli(first.UnixMilli()))
+		c.added[first] = c.add(a, a.newest, v.State.Round.IsFinal(first) || age > assumeFinalAfter)
+		if _, stored := v.State.Round.Counted(first); !stored && age > time.Hour { // no member reports it any more
+			delete(c.added, first)
 		}
 	}
-	c.added = added
 }
 
 // add adds the part of a window's count that the counters do not include yet.

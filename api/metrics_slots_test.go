@@ -11,7 +11,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/cluster/control"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -21,17 +21,6 @@ func windowOf(first chain.Slot, missed int) fsm.Window {
 		Slots: strings.Repeat("s", 12-missed) + strings.Repeat("m", missed),
 	}
 }
-
-// OwnCount reports nothing left to count, so that tests can move the clock without adding windows.
-func (*world) OwnCount() control.OwnCount { return control.OwnCount{Next: 2 * slotNow} }
-
-// counting is a Control whose own count a test sets.
-type counting struct {
-	*world
-	own control.OwnCount
-}
-
-func (c *counting) OwnCount() control.OwnCount { return c.own }
 
 // serverAfter returns a server whose clock is ahead of the world's.
 func (w *world) serverAfter(t *testing.T, d time.Duration) *Server {
@@ -51,9 +40,9 @@ func TestRecountCorrectsTotalsAlertsAndMetrics(t *testing.T) {
 		metrics      []string
 		incident     string
 	}{
-		"orphaned": {0, 12, []string{"signed_total 0", "missed_total 12", "recovered_total 0"}, "12 slots missed"},
+		"orphaned": {0, 12, []string{"signed_total 0", "missed_total 12", "recovered_total 0"}, "the cause is not known; 12 slots missed"},
 		"late":     {5, 0, []string{"signed_total 12", "missed_total 5", "recovered_total 5"}, ""},
-		"partly":   {5, 2, []string{"signed_total 10", "missed_total 5", "recovered_total 3"}, "2 slots missed"},
+		"partly":   {5, 2, []string{"signed_total 10", "missed_total 5", "recovered_total 3"}, "the cause is not known; 2 slots missed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, first := newWorld(t), slotNow.WindowFirst()+12
@@ -75,7 +64,7 @@ func TestRecountCorrectsTotalsAlertsAndMetrics(t *testing.T) {
 				t.Errorf("alerts: %v", s.Alerts())
 			}
 			got := ""
-			for _, e := range status.Incidents(w.State.History, now.UnixMilli()) {
+			for _, e := range status.Incidents(w.State, now.UnixMilli()) {
 				got += e.Text
 			}
 			if got != tc.incident {
@@ -88,18 +77,24 @@ func TestRecountCorrectsTotalsAlertsAndMetrics(t *testing.T) {
 func TestCountersWithoutAQuorum(t *testing.T) {
 	w, first := newWorld(t), slotNow.WindowFirst()
 	w.leader, w.leading = "", false
-	s, own := w.serverAfter(t, 20*time.Second), &counting{world: w}
-	s.cfg.Control = own
+	w.State.History = nil
+	w.State.Lease.First = first
+	w.State.Lease.Last = first + 100 // so that the lease proves nothing
+	s := w.serverAfter(t, 21*time.Second)
 	srv := listen(t, s)
 	if r := s.status.Snapshot().Round(); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: status.FormatSlot(first)}}) ||
 		!hasAlert(s, wire.AlertSlotsNotCounted) {
 		t.Errorf("without an own count: %+v, %v", r.Uncounted, s.Alerts())
 	}
-	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 20")
+	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 21")
 
-	own.own = control.OwnCount{
-		From: first, Next: first + 36, Windows: []fsm.Window{windowOf(first, 0), windowOf(first+12, 12), windowOf(first+24, 12)},
+	own := []fsm.Window{windowOf(first, 0), windowOf(first+12, 12), windowOf(first+24, 12)}
+	node := w.Reports["a"]
+	node.Report.Head.Slot = first + 42
+	for _, window := range own {
+		node.Report.Marks.Put(production.Window{Account: "alice", First: window.First, Slots: window.Slots})
 	}
+	w.Reports["a"] = node
 	r := s.status.Snapshot().Round()
 	if len(r.Uncounted) > 0 || r.Day.Missed != 24 || r.Windows[0].CountedBy != "a" ||
 		hasAlert(s, wire.AlertSlotsNotCounted) || !hasAlert(s, wire.AlertSlotsMissed) {
@@ -108,7 +103,7 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24",
 		"roundtable_producing 0")
 
-	for _, window := range own.own.Windows {
+	for _, window := range own {
 		w.apply(t, fsm.PutWindow{Window: window})
 	}
 	if r := s.status.Snapshot().Round(); r.Day.Missed != 24 || r.Windows[0].CountedBy != "" {

@@ -194,6 +194,22 @@ paths:
       responses:
         "200": {description: The round, content: {application/json: {schema: {$ref: "#/components/schemas/Round"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/report:
+    get:
+      tags: [production]
+      operationId: getReport
+      x-role: read
+      summary: "Get the slots due and signed in a month or a range of days, with the outages"
+      description: |
+        The default is the present month. Days are those of UTC. The response is 400 for a period that has not begun or
+        has more than 3,660 days, and in a cluster without a producer.
+      parameters:
+        - {name: month, in: query, description: "Such as 2026-12", schema: {type: string}}
+        - {name: from, in: query, description: "The first day of a range, such as 2026-12-14", schema: {type: string}}
+        - {name: to, in: query, description: "Its last day. Default: today", schema: {type: string}}
+      responses:
+        "200": {description: The report, content: {application/json: {schema: {$ref: "#/components/schemas/SlotReport"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/version:
     get:
       tags: [status]
@@ -1234,8 +1250,8 @@ paths:
         - name: incidents
           in: query
           description: |
-            `true` lists only failovers, lost majorities, lost members, nodeos refusals, alarms, failed operations, and missed slots with their
-            causes, one self-contained line each.
+            `true` lists only outages, failovers, lost majorities, members and chains, nodeos refusals, alarms and failed operations, one
+            self-contained line each. What an outage or another incident explains has no line of its own.
           schema: {type: string, enum: ["true", "false"]}
       responses:
         "200": {description: The lines, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Event"}}}}}
@@ -1880,12 +1896,7 @@ components:
         uncounted:
           type: array
           description: Periods in which nobody counted your slots, newest first. The totals leave them out
-          items:
-            type: object
-            required: [since]
-            properties:
-              since: {type: string}
-              until: {type: string, description: "Absent: counting has not resumed"}
+          items: {$ref: "#/components/schemas/Uncounted"}
         yielded: {$ref: "#/components/schemas/Yielded"}
         counted_since: {type: string, description: "When this cluster began to count, if that is less than 30 days ago"}
         unconfirmed_since: {type: string, description: "Set while the cluster has lost the chain. Later blocks may exist only on your nodes"}
@@ -1909,6 +1920,57 @@ components:
         due: {type: integer}
         signed: {type: integer}
         missed: {type: integer}
+    Uncounted:
+      type: object
+      required: [since]
+      properties:
+        since: {type: string}
+        until: {type: string, description: "Absent: counting has not resumed"}
+    SlotReport:
+      type: object
+      required: [cluster, producers, from, to, due, signed, missed, minor, days, outages, uncounted]
+      properties:
+        cluster: {type: string}
+        producers: {type: array, items: {type: string}}
+        from: {type: string, description: The first day}
+        to: {type: string, description: The last day}
+        due: {type: integer}
+        signed: {type: integer}
+        missed: {type: integer}
+        minor: {type: integer, description: Missed slots that belong to no listed outage}
+        percent: {type: number, description: "The share of signed slots, rounded down to three decimals; absent if none was due"}
+        days: {type: array, description: "Each day up to today, oldest first", items: {$ref: "#/components/schemas/ReportDay"}}
+        outages: {type: array, description: "Those that reach into the period, each whole, oldest first", items: {$ref: "#/components/schemas/Outage"}}
+        uncounted: {type: array, description: "Times that the totals leave out, oldest first", items: {$ref: "#/components/schemas/Uncounted"}}
+        counted_since: {type: string, description: When the totals begin; absent if that is before the period}
+        missed_without_record: {type: boolean, description: Some slots were missed before the cluster kept outage records}
+    ReportDay:
+      type: object
+      required: [date, due, signed, missed, minor]
+      properties:
+        date: {type: string}
+        due: {type: integer}
+        signed: {type: integer}
+        missed: {type: integer}
+        minor: {type: integer, description: Missed slots that belong to no listed outage}
+        percent: {type: number, description: "The share of signed slots, rounded down to three decimals; absent if none was due"}
+    Outage:
+      type: object
+      description: A run of missed slots with its root cause, or several runs with one cause.
+      required: [since, first_slot, last_slot, missed, times, accounts, cause, text]
+      properties:
+        since: {type: string}
+        until: {type: string, description: The end of the last missed slot; absent while the outage lasts}
+        first_slot: {type: integer, format: int64}
+        last_slot: {type: integer, format: int64}
+        missed: {type: integer}
+        times: {type: integer, description: The number of runs}
+        accounts: {type: array, items: {type: string}}
+        cause: {type: string, description: "A code, such as `chain_lost`, `failover` or `unknown`"}
+        members: {type: array, description: Those that the cause is about, items: {type: string}}
+        text: {type: string, description: The cause in words}
+        detail: {type: string, description: "Such as nodeos' own words"}
+        also: {type: array, description: "Its consequences, and what else held meanwhile, in words", items: {type: string}}
     ProducerRound:
       type: object
       required: [producer, state, in_schedule]
@@ -2602,6 +2664,7 @@ components:
         text: {type: string}
         since: {type: string, description: Start of an event with a duration}
         until: {type: string, description: End of that event}
+        outage: {$ref: "#/components/schemas/Outage"}
     TimelineEntry:
       type: object
       required: [at, text, incident, members]

@@ -90,6 +90,8 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"ReportRequest": wire.ReportRequest{}, "Reported": wire.Reported{}, "Work": wire.Work{},
 		"WorkEvent": wire.WorkEvent{}, "WorkItem": wire.WorkItem{},
 
+		"SlotReport": wire.SlotReport{}, "ReportDay": wire.ReportDay{}, "Outage": wire.Outage{}, "Uncounted": wire.Uncounted{},
+
 		"HostLoss": wire.HostLoss{}, "Risk": wire.Risk{},
 
 		"Reader": wire.Reader{}, "ReaderSpool": wire.ReaderSpool{}, "BlockRange": wire.BlockRange{},
@@ -243,7 +245,7 @@ func TestContract(t *testing.T) {
 		"/cluster", "/cluster/raft", "/cluster/raft?all=true", "/cluster/members", "/cluster/members/a", "/cluster/members/w",
 		"/cluster/lease", "/cluster/round", "/cluster/operations",
 		"/cluster/operations/" + running, "/cluster/history", "/cluster/history?limit=3", "/cluster/history?incidents=true&limit=3",
-		"/cluster/timeline", "/cluster/timeline?limit=3",
+		"/cluster/timeline", "/cluster/timeline?limit=3", "/cluster/report", "/cluster/report?from=2026-11-01&to=2026-11-30",
 		"/cluster/events", "/cluster/events?since=0", "/cluster/config", "/metrics", "/version", "/openapi.yaml",
 		"/health", "/health/live", "/health/ready", "/", "/page/troubleshooting.md", "/session",
 	} {
@@ -314,6 +316,7 @@ func TestContract(t *testing.T) {
 		{wire.Read, "GET", "/cluster/operations/zz", "", 404},
 		{wire.Read, "GET", "/cluster/history?limit=0", "", 400},
 		{wire.Read, "GET", "/cluster/history?incidents=1", "", 400},
+		{wire.Read, "GET", "/cluster/report?month=2026-13", "", 400},
 		{wire.Read, "GET", "/cluster/timeline?limit=0", "", 400},
 		{wire.Read, "GET", "/cluster/events?since=x", "", 400},
 		{wire.Read, "GET", "/cluster/config?x=1", "", 400},

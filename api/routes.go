@@ -19,6 +19,7 @@ func (s *Server) builtInRoutes() []Route {
 	return append([]Route{
 		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
 		get("/cluster/round", wire.Read, s.aging(round, (*fsm.State).HoursCompleteSince)),
+		get("/cluster/report", wire.Read, s.getReport, "month", "from", "to"),
 		get("/cluster/history", wire.Read, s.aging(s.getHistory, (*fsm.State).HistoryCompleteSince), "limit", "incidents"),
 		get("/cluster/timeline", wire.Read, s.aging(s.getTimeline, (*fsm.State).HistoryCompleteSince), "limit"),
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),

@@ -88,7 +88,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 func sampleArguments(ctx context.Context, method reflect.Type) (args []reflect.Value, body reflect.Type) {
 	samples := []any{
 		ctx, "ID", 5, BackupFilter{"k", "s", "r", "m"}, wire.Cursor{},
-		true, time.Second, uint32(7), JobLogFilter{"m", 1, 2},
+		true, time.Second, uint32(7), JobLogFilter{"m", 1, 2}, wire.Period{Month: "m", From: "f", To: "t"},
 		LogFilter{1, 2, time.Unix(3, 0), "warn", "nodeos", time.Second},
 	}
 	for in := range method.Ins() {

@@ -25,6 +25,17 @@ func (c *Client) Round(ctx context.Context, opts ...Option) (wire.Round, error) 
 	return get[wire.Round](ctx, c, "/cluster/round", opts)
 }
 
+// SlotReport returns the slots that were due and signed in a period, with its outages.
+func (c *Client) SlotReport(ctx context.Context, p wire.Period, opts ...Option) (wire.SlotReport, error) {
+	query := url.Values{}
+	for name, value := range map[string]string{"month": p.Month, "from": p.From, "to": p.To} {
+		if value != "" {
+			query.Set(name, value)
+		}
+	}
+	return get[wire.SlotReport](ctx, c, withQuery("/cluster/report", query), opts)
+}
+
 // Raft returns the raft status of the member that answers.
 func (c *Client) Raft(ctx context.Context, opts ...Option) (wire.RaftStatus, error) {
 	return get[wire.RaftStatus](ctx, c, "/cluster/raft", opts)

@@ -53,8 +53,7 @@ func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
 		return nil, errors.New("status: a function that reads snapshots is required")
 	}
 	headTimes := &lastHeadTimes{}
-	known := &incidentCache{}
-	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, headTimes, known) }}
+	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, headTimes) }}
 	for _, t := range alert.Types() {
 		builtin.Types = append(builtin.Types, builtinType(t))
 	}
@@ -113,6 +112,7 @@ func (e *Evaluator) Snapshot() *Snapshot { return e.read() }
 func (e *Evaluator) Alerts() []wire.Alert { return e.evaluate(e.read()) }
 
 func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
+	s = s.withMarks()
 	list := e.tracker.Evaluate(s.Now, func(alerts *Alerts) {
 		alerts.proofs = e.proofs
 		for _, r := range e.rules {

@@ -34,7 +34,6 @@ func newFixture(t *testing.T, rules ...Rule) *fixture {
 		Leader: "a", Leading: true, LeaseReason: reasonHeld, LeaseCause: control.LeaseHeld,
 		Heartbeat: 300 * time.Millisecond,
 		MinSlots:  func(heartbeat time.Duration) int { return int(heartbeat / (100 * time.Millisecond)) },
-		OwnCount:  control.OwnCount{Next: 2 * slotNow}, // so that the clock can advance without new windows
 	}}
 	f.apply(fsm.SetCluster{Cluster: fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}})
 	for _, id := range []string{"a", "b", "c", "w"} {
@@ -54,7 +53,9 @@ func newFixture(t *testing.T, rules ...Rule) *fixture {
 	}
 	f.apply(fsm.Grant{Epoch: 1, Holder: "a", Incarnation: incarnation("a"), First: slotNow - 2, Last: slotNow + 4})
 	f.schedule(fsm.ProducingNow, "alice")
-	f.apply(window(slotNow.WindowFirst()-12, 0))
+	first := window(slotNow.WindowFirst()-12, 0)
+	first.Window.Slots = "" // so that the log needs no new entry version
+	f.apply(first)
 	var err error
 	if f.evaluator, err = NewEvaluator(func() *Snapshot { return &f.Snapshot }, rules...); err != nil {
 		t.Fatal(err)
@@ -65,7 +66,10 @@ func newFixture(t *testing.T, rules ...Rule) *fixture {
 func incarnation(id string) string { return strings.Repeat(id, 32) }
 
 func window(first chain.Slot, missed int) fsm.PutWindow {
-	return fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: first, Due: 12, Signed: 12 - missed, Missed: missed}}
+	return fsm.PutWindow{Window: fsm.Window{
+		Producer: "alice", First: first, Due: 12, Signed: 12 - missed, Missed: missed,
+		Slots: strings.Repeat("s", 12-missed) + strings.Repeat("m", missed),
+	}}
 }
 
 // apply commits commands at f.Now and returns the last one's index.

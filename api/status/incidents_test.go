@@ -1,11 +1,13 @@
 package status
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
 
@@ -21,13 +23,27 @@ func (f *fixture) at(second int, commands ...fsm.Command) {
 func (f *fixture) wantIncidents(want ...string) {
 	f.Helper()
 	var got []string
-	for _, e := range Incidents(f.State.History, millisAt(3600)) {
+	for _, e := range Incidents(f.State, millisAt(3600)) {
+		if e.Outage != nil && len(e.Outage.Also) > 0 {
+			e.Text += fmt.Sprint(" ", e.Outage.Also)
+		}
 		got = append(got, e.Text)
 	}
 	if !slices.Equal(got, want) {
 		f.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// explain gives each outage its cause, as a member would.
+func (f *fixture) explain() {
+	for _, o := range slices.Backward(f.State.Round.Outages) {
+		why := control.ReadNotes(f.State, f.Peers, f.Now).Explain(f.State, o)
+		f.apply(fsm.ExplainOutage{First: o.First, Index: o.Index, Explanation: why})
+	}
+}
+
+// heldUntil makes the first lease last until that many seconds after now.
+func (f *fixture) heldUntil(second int) { f.State.Lease.Last = chain.SlotAt(millisAt(second)) }
 
 func grant(holder, reason string, details fsm.Details) fsm.Grant {
 	return fsm.Grant{
@@ -46,22 +62,42 @@ var (
 	back     = fsm.NoteIncident{
 		Name: fsm.MemberBack, Subject: "a", Text: "heard again", Since: lost.Since, Until: millisAt(358),
 	}
-	handoff = fsm.Transfer{
-		Epoch: 1, Incarnation: incarnation("a"), Signed: slotNow, To: "b", ToIncarnation: incarnation("b"),
-		Last: slotNow + 4,
-	}
 )
 
 func TestIncidents(t *testing.T) {
 	run(t, map[string]func(*fixture){
 		"failover": func(f *fixture) {
+			f.heldUntil(59)
 			f.at(60, failover, missedAt(54, 3), missedAt(54, 4), lost) // the window is counted twice
+			f.explain()
 			f.wantIncidents("failover from a to b: not heard; 4 slots missed")
+			if e := Incidents(f.State, 0)[0]; e.Kind != "lease.granted" || e.Outage.Missed != 4 || e.Until == "" {
+				f.Errorf("got %+v, want the grant's kind, and the outage with its end", e)
+			}
 		},
 		"a failover at the end of a lost quorum": func(f *fixture) {
-			outage := fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no leader", Since: millisAt(30), Until: millisAt(60)}
-			f.at(60, failover, outage, missedAt(48, 12))
-			f.wantIncidents("no leader; 12 slots missed", "failover from a to b: not heard")
+			f.heldUntil(47)
+			outage := fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no leader", Since: millisAt(48), Until: millisAt(60)}
+			f.at(60, failover, outage)
+			f.wantIncidents("no leader; also: failover from a to b: not heard")
+			f.at(62, missedAt(48, 12))
+			f.explain()
+			f.wantIncidents("there was no raft leader; 12 slots missed [no member could take over]")
+		},
+		"a cut peer": func(f *fixture) {
+			f.heldUntil(3600)
+			noPeers := fsm.Details{Reason: "no peers"}
+			f.at(60, fsm.NoteIncident{Name: fsm.ChainLost, Text: "lost", Since: millisAt(50), Details: noPeers})
+			for _, id := range nodes {
+				f.at(61, fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Text: "no votes", Since: millisAt(60)})
+			}
+			f.at(62, alarm("finality", "a", ""))
+			f.at(80, missedAt(54, 2), missedAt(60, 12), missedAt(66, 12))
+			f.explain()
+			f.wantIncidents("the cluster had lost the chain: no peers; 26 slots missed [nodeos paused for lack of votes a: oops]")
+			if e := Incidents(f.State, millisAt(80))[0]; e.Until != "" || e.Outage.Until != "" {
+				f.Errorf("got %+v, want no end", e)
+			}
 		},
 		"failover stored by an older version": func(f *fixture) {
 			f.at(60, grant("b", "failover from a: not heard", fsm.Details{}), lost)
@@ -78,39 +114,27 @@ func TestIncidents(t *testing.T) {
 			f.at(358, back)
 			f.wantIncidents("a: not heard; heard again")
 		},
-		"quorum lost": func(f *fixture) {
-			f.at(60, fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no quorum", Since: millisAt(30), Until: millisAt(50)})
-			f.at(60, grant("a", "the range was used up", fsm.Details{}), missedAt(30, 12), missedAt(48, 12))
-			f.wantIncidents("no quorum; 24 slots missed")
-		},
-		"production withheld": func(f *fixture) {
-			f.at(60, fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: "a", Text: "no votes", Since: millisAt(50)})
-			f.at(62, missedAt(54, 1))
-			f.wantIncidents("a: no votes; 1 slot missed")
-		},
 		"a grant is an incident only if it costs slots": func(f *fixture) {
+			f.heldUntil(59)
 			f.at(60, grant("a", "the holder was restarted", fsm.Details{}), fsm.NoteLeader{Leader: "b", Term: 4})
 			f.wantIncidents()
 			f.at(62, missedAt(54, 2))
-			f.wantIncidents("a got the lease: the holder was restarted; 2 slots missed")
-		},
-		"a handoff after the missed slots": func(f *fixture) {
-			f.at(60, missedAt(48, 2), missedAt(54, 1), handoff)
-			f.wantIncidents("3 slots missed in 2 windows")
-		},
-		"a handoff that costs a slot": func(f *fixture) {
-			f.at(57, handoff)
-			f.at(62, missedAt(54, 1))
-			f.wantIncidents("handoff to b; 1 slot missed")
-		},
-		"a handoff late in a missed window": func(f *fixture) {
-			f.at(59, handoff)
-			f.at(62, missedAt(54, 12))
-			f.wantIncidents("8 slots missed", "handoff to b; 4 slots missed")
+			f.explain()
+			f.wantIncidents("a lost the lease and got it again: the holder was restarted; 2 slots missed")
 		},
 		"unexplained": func(f *fixture) {
+			f.heldUntil(3600)
 			f.at(2000, missedAt(290, 2), missedAt(490, 3), missedAt(1990, 1))
-			f.wantIncidents("1 slot missed", "5 slots missed in 2 windows")
+			f.explain()
+			f.wantIncidents("the cause is not known; 1 slot missed", "the cause is not known; 5 slots missed")
+		},
+		"slots that were missed before there were records": func(f *fixture) {
+			old := missedAt(54, 2).(fsm.PutWindow)
+			old.Window.Slots = ""
+			f.at(62, old)
+			f.at(2000, missedAt(1990, 1))
+			f.wantIncidents("the cause is not known; 1 slot missed",
+				fmt.Sprint("alice: 2 of 12 slots in the window from slot ", old.Window.First))
 		},
 		"alarm": func(f *fixture) {
 			f.at(60, alarm("config", "b", ""))
@@ -125,7 +149,9 @@ func TestIncidents(t *testing.T) {
 
 func TestRoutineOperationsEvictNoAlarmOrFailover(t *testing.T) {
 	f := newFixture(t)
+	f.heldUntil(59)
 	f.at(60, failover, missedAt(54, 4), lost)
+	f.explain()
 	f.at(358, back)
 	f.at(400, fsm.RaiseAlarm{Name: "doubled", Subject: "alice", Text: "block 5", Details: fsm.Details{Critical: true}})
 	for i := range 3000 {
@@ -142,5 +168,5 @@ func TestRoutineOperationsEvictNoAlarmOrFailover(t *testing.T) {
 	if a := f.alert("alarm.doubled", ""); a.Severity != "critical" {
 		t.Errorf("%+v", a)
 	}
-	f.wantIncidents("alice: block 5", "failover from a to b: not heard; a was heard again; 4 slots missed")
+	f.wantIncidents("alice: block 5", "failover from a to b: not heard; 4 slots missed; a was heard again")
 }

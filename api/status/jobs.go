@@ -37,10 +37,10 @@ func jobIncidents(history []fsm.Event) (list []*incident) {
 	for _, e := range history {
 		switch last := latest[e.Subject]; {
 		case e.Kind == "job.failing":
-			text := "job " + e.Subject + " started failing" + Prefixed(": ", e.Text)
-			latest[e.Subject] = &incident{Event: e, text: text}
+			e.Text = "job " + e.Subject + " started failing" + Prefixed(": ", e.Text)
+			latest[e.Subject] = &incident{Event: e, rank: -1}
 		case e.Kind == "job.recovered" && last != nil && last.Until == 0:
-			last.text += "; it has recovered"
+			last.Text += "; it has recovered"
 			last.Since = last.At
 			last.Until = e.At
 		}

@@ -38,7 +38,7 @@ func TestAJobHasOneIncident(t *testing.T) {
 		{Index: 6, At: 6000, Kind: "job.recovered", Subject: "oracle"},
 	}
 	var got []string
-	for _, e := range Incidents(history, 7000) {
+	for _, e := range Incidents(&fsm.State{History: history}, 7000) {
 		got = append(got, e.Text)
 	}
 	want := []string{"job claim started failing", "job oracle started failing: second; it has recovered"}

@@ -4,6 +4,7 @@ import "roundtable/api/wire"
 
 // Overview returns the status of the whole cluster in s, with its alerts.
 func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
+	s = s.withMarks()
 	c := s.State.Cluster
 	now := s.Now.UnixMilli()
 	o := wire.Overview{

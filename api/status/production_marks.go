@@ -13,7 +13,7 @@ import (
 )
 
 // The marks of our slots have three sources. The counted windows go back furthest. The nodes that follow the chain
-// report the last two rounds, and overrule them. The lease fills in what neither knows, but only with misses.
+// report the last two rounds and what is not counted yet, and overrule them. The lease fills in what neither knows, but only with misses.
 
 const (
 	// maxGaplessHeadAge is how old the head may be if every slot is ours, in slots. It allows for a slow failover.
@@ -56,12 +56,7 @@ func (s *Snapshot) dueSince() chain.Slot {
 	case 1:
 		since = max(since, first.First)
 	}
-	for _, e := range slices.Backward(s.State.History) {
-		if e.Kind == "round.schedule" {
-			return max(since, chain.SlotAt(e.At))
-		}
-	}
-	return since
+	return max(since, s.State.ScheduleSince())
 }
 
 func (s *Snapshot) oldestLease() fsm.Lease {
@@ -71,10 +66,22 @@ func (s *Snapshot) oldestLease() fsm.Lease {
 	return s.State.Lease
 }
 
-// productionMarks returns the marks of our recent windows. The schedule must be known.
-func (s *Snapshot) productionMarks() production.Marks {
-	var marks production.Marks
+// withMarks returns a copy that has its marks ready, for callers that need them several times.
+func (s *Snapshot) withMarks() *Snapshot {
+	ready := *s
+	ready.marks = new(s.productionMarks())
+	return &ready
+}
+
+// productionMarks returns the marks of our recent windows. The caller must not change them.
+func (s *Snapshot) productionMarks() (marks production.Marks) {
 	schedule := s.State.Round.Schedule
+	if s.marks != nil {
+		return *s.marks
+	}
+	if len(schedule) == 0 {
+		return nil
+	}
 	since := s.dueSince()
 	for first := since.WindowFirst(); first <= s.slot(); first += chain.WindowSlots {
 		if account := schedule[first.Owner(len(schedule))]; s.State.Cluster.Ours(account) {
@@ -82,8 +89,15 @@ func (s *Snapshot) productionMarks() production.Marks {
 		}
 	}
 	s.putCountedMarks(&marks)
-	for _, w := range s.reportedMarks() {
-		marks.Put(w)
+	for _, r := range s.chainFollowers() {
+		for _, w := range r.Marks { // a node cannot know which earlier slots were due
+			marks.Put(w.Map(func(slot chain.Slot, mark byte) byte {
+				if slot < since {
+					return production.Open
+				}
+				return mark
+			}))
+		}
 	}
 	if !s.knowsEveryLease() {
 		return marks
@@ -99,28 +113,12 @@ func (s *Snapshot) productionMarks() production.Marks {
 	return marks
 }
 
-// reportedMarks merges the marks of the nodes that follow the chain. They cannot know which earlier slots were due.
-func (s *Snapshot) reportedMarks() (marks production.Marks) {
-	since := s.dueSince()
-	for _, r := range s.chainFollowers() {
-		for _, w := range r.Marks {
-			marks.Put(w.Map(func(slot chain.Slot, mark byte) byte {
-				if slot < since {
-					return production.Open
-				}
-				return mark
-			}))
-		}
-	}
-	return marks
-}
-
 // putCountedMarks adds the counted windows. They were counted by the clock, on a node that may have been cut off. Such
 // a node has blocks that the chain lacks, and lacks those of a node outside the cluster.
 func (s *Snapshot) putCountedMarks(marks *production.Marks) {
 	unconfirmed := s.unconfirmedFrom()
 	head := control.BestHead(s.State, s.Peers)
-	for _, w := range s.windows() {
+	for _, w := range s.State.Round.Windows {
 		if w.First < s.oldestMarked() {
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/cluster/production"
 	"roundtable/fsm"
@@ -33,7 +32,7 @@ func ourWindow(roundsAgo chain.Slot) chain.Slot { return slotNow - roundsAgo*36 
 // amongThree has the cluster produce for long among three producers. Its last counted window was three rounds ago.
 func (f *fixture) amongThree() {
 	f.schedule(fsm.ProducingNow, "alice", "bob", "carol")
-	f.State.History, f.OwnCount = nil, control.OwnCount{}
+	f.State.History = nil
 	f.State.Lease.First = ourWindow(3)
 	f.State.Round.Windows = []fsm.Window{window(ourWindow(3), 0).Window}
 	f.report(func(r *health.Report) { r.Signed.Slot = slotNow }, "a")

@@ -1,18 +1,17 @@
 package status
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/control"
 	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
-// maxWindows limits a response to as many windows as the state stores. Snapshot.OwnCount may hold more.
+// maxWindows limits a response to as many windows as the state stores. A member's own count may add more.
 const maxWindows = 32
 
 // Round returns the production round according to the local clock.
@@ -37,13 +36,13 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 		Current: s.currentWindow(), Uncounted: s.uncounted(), Yielded: s.yielded(),
 		Day: s.total(hours, day), Week: s.total(hours, 7*day), Month: s.total(hours, month),
 		CountedSince:   wire.FormatMillis(s.countedSince(hours)),
-		ConfirmedUntil: FormatSlot(s.outsideAPIResults().Confirmed),
+		ConfirmedUntil: FormatSlot(control.OutsideView(s.Peers).Confirmed),
 	}
 	answer := s.judge()
 	for _, name := range s.State.Cluster.Producers {
 		r.Producers = append(r.Producers, s.producer(name, answer))
 	}
-	for _, w := range slices.Backward(s.windows()) {
+	for _, w := range slices.Backward(s.Windows()) {
 		r.Due += w.Due
 		r.Signed += w.Signed
 		r.Missed += w.Missed
@@ -122,35 +121,20 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	if !s.State.Cluster.Ours(owner) {
 		first -= chain.WindowSlots
 		owner = s.windowOwner(first)
-		counted := slices.ContainsFunc(s.windows(), func(w fsm.Window) bool { return w.First == first })
+		counted := slices.ContainsFunc(s.Windows(), func(w fsm.Window) bool { return w.First == first })
 		if counted || !s.State.Cluster.Ours(owner) {
 			return nil
 		}
 	}
-	marks := s.marks(first)
-	return &wire.Window{
-		Producer: owner, First: first, FirstAt: FormatSlot(first), Slots: marks,
-		Due: chain.WindowSlots, Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"),
-	}
-}
-
-// marks returns the outcome of each slot of a window, as in wire.Window.Slots. It uses another member's report if the
-// local node knows none of the outcomes.
-func (s *Snapshot) marks(first chain.Slot) string {
-	marks := strings.Repeat(".", chain.WindowSlots)
-	if s.Marks != nil {
-		marks = cmp.Or(s.Marks(first), marks)
-	}
-	if head := s.Peers[s.Self].Report.Head; head.Slot == 0 || s.Lag(head) > maxSyncedLag {
-		marks = strings.ReplaceAll(marks, "m", ".") // a lagging node may simply not have those blocks yet
-	}
-	if strings.Trim(marks, ".") != "" {
-		return marks
-	}
-	for _, w := range s.reportedMarks() {
+	marks := production.OpenWindow(owner, first)
+	for _, w := range s.productionMarks() {
 		if w.First == first {
-			return strings.ReplaceAll(w.Slots, string(production.Unconfirmed), string(production.Signed))
+			marks.Slots = w.Slots
 		}
 	}
-	return marks
+	w := control.Count(marks)
+	return &wire.Window{
+		Producer: owner, First: first, FirstAt: FormatSlot(first), Slots: w.Slots,
+		Due: chain.WindowSlots, Signed: w.Signed, Missed: w.Missed,
+	}
 }

@@ -9,8 +9,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -86,35 +86,40 @@ func TestNewSchedule(t *testing.T) {
 }
 
 func TestCurrentWindow(t *testing.T) {
-	f, marks := newFixture(t), "sssssm......"
-	f.Marks = func(chain.Slot) string { return marks }
+	f := newFixture(t)
+	f.State.History = nil
+	f.State.Round.Windows = nil
+	f.State.Lease.First = roundStart
+	f.State.Lease.Last = roundStart + 100
+	f.report(func(r *health.Report) { r.Signed.Slot = roundStart + 23 }, "a")
+	sees := func(marks string) {
+		f.report(func(r *health.Report) {
+			r.Marks = production.Marks{{Account: "b", First: roundStart + 12, Slots: marks}}
+		}, "c")
+	}
 	current := func(slot chain.Slot) *wire.Window { return f.roundAt("a b c", "b", slot).Current }
 	if c := current(11); c != nil {
 		t.Errorf("before its start: %+v", c)
 	}
+	if c := current(19); c == nil || c.Slots != "............" {
+		t.Errorf("while no node reports it: %+v", c)
+	}
+	sees("sssssmu.....")
 	want := wire.Window{
 		Producer: "b", First: roundStart + 12, FirstAt: FormatSlot(roundStart + 12),
-		Due: 12, Signed: 5, Missed: 1, Slots: marks,
+		Due: 12, Signed: 6, Missed: 1, Slots: "sssssms.....",
 	}
 	if c := current(19); c == nil || *c != want {
 		t.Fatalf("%+v", c)
 	}
-	marks = "sssssmssssss"
+	const marks = "sssssmssssss"
+	sees(marks)
 	if c := current(25); c == nil || c.Signed != 11 {
 		t.Errorf("after its end: %+v", c)
 	}
-	f.State.Round.Windows = append(f.State.Round.Windows, fsm.Window{First: roundStart + 12, Slots: marks})
+	f.State.Round.Windows = []fsm.Window{{First: roundStart + 12, Slots: marks}}
 	if c := current(27); c != nil || f.Round().Windows[0].Slots != marks {
 		t.Errorf("once it is counted: %+v", f.Round())
-	}
-	marks = "ssmmmm......"
-	f.report(func(r *health.Report) { r.Head.Slot -= 9 }, "a")
-	if c := current(19); c.Slots != "ss.........." || c.Missed != 0 {
-		t.Errorf("on a lagging node: %+v", c)
-	}
-	marks = ""
-	if c := current(19); c.Slots != "............" {
-		t.Errorf("on a witness: %+v", c)
 	}
 }
 
@@ -146,25 +151,27 @@ func TestTotals(t *testing.T) {
 		}
 	}
 	check(1, 12, total(12, 0), total(12, 0), total(12, 0))
+	f.State.Round.Windows = nil
 	f.State.Round.Hours = []fsm.Hour{
 		hour(24*31, 1000, 0), hour(24*8, 60, 10), hour(24, 60, 1), hour(23, 60, 4), hour(1, 60, 0),
 	}
 	check(5, 60, total(120, 4), total(180, 5), total(240, 15))
-	f.State.Round.Hours = []fsm.Hour{hour(1, 6, 1)} // stored since an upgrade, so the windows cover more
-	check(1, 12, total(12, 0), total(12, 0), total(12, 0))
 }
 
 func TestGapIsShownUntilItIsFilled(t *testing.T) {
 	f, gap := newFixture(t), fsm.UncountedSlots{First: slotNow, Last: slotNow + 119}
-	f.OwnCount, f.State.History = control.OwnCount{}, nil // the first grant would be blamed
+	f.State.History = nil
 	f.at(60, fsm.NoteGap{Gap: gap})
 	want := []wire.Uncounted{{Since: FormatSlot(gap.First), Until: FormatSlot(gap.Last + 1)}}
 	if got := f.Round().Uncounted; !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}
-	f.apply(fsm.FillGap{Gap: gap, Hours: []fsm.Hour{{At: now.UnixMilli(), Due: 120, Missed: 120}}})
+	f.apply(fsm.FillGap{
+		Gap: gap, Hours: []fsm.Hour{{At: now.UnixMilli(), Due: 120, Missed: 120}},
+		Outages: fsm.Outages{{First: gap.First, Last: gap.Last, Missed: 120}},
+	})
 	if r := f.Round(); len(r.Uncounted) > 0 || r.Day.Missed != 120 {
 		t.Errorf("%+v", r)
 	}
-	f.wantIncidents("120 slots missed")
+	f.wantIncidents("the cause is not known; 120 slots missed")
 }

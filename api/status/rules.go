@@ -11,7 +11,7 @@ const recentPeriod = time.Hour
 
 // checkBuiltin runs the built-in rules. Their order determines how alerts of equal severity are ranked: double signing
 // first, then lost production, risks to production at the next failure, and the rest.
-func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes, known *incidentCache) {
+func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes) {
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
 	producing := !s.NoProducer()
 	for _, rule := range []struct {
@@ -41,7 +41,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, headTimes *lastHeadTimes, known 
 		{true, s.checkNodeHistories},
 		{producing, s.checkRegistration},
 		{producing, s.checkSchedule},
-		{producing, func(a *Alerts) { s.checkMissedSlots(a, known) }},
+		{producing, s.checkMissedSlots},
 		{producing, s.checkUncountedSlots},
 		{true, s.checkCertificate},
 		{true, s.checkCAKey},

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -69,7 +68,7 @@ func TestVitals(t *testing.T) {
 			f.wantVitals("schedule is not known")
 		},
 		"nobody counts": func(f *fixture) {
-			f.OwnCount, f.State.History = control.OwnCount{}, nil
+			f.State.History = nil
 			f.State.Round.Windows = []fsm.Window{window(slotNow.WindowFirst()-60, 0).Window}
 			f.State.Lease.First = slotNow - 60
 			f.report(func(r *health.Report) { r.Signed.Slot = slotNow }, "a")

@@ -214,6 +214,7 @@ func TestMemberAlerts(t *testing.T) {
 func (f *fixture) keepFor(d time.Duration) {
 	for end := f.Now.Add(d); f.Now.Before(end); f.Now = f.Now.Add(time.Second) {
 		f.State.Lease.Last += 2
+		f.State.Round.Skipped = f.slot().WindowLast() // so that no window is overdue
 		f.alerts()
 	}
 }
@@ -441,7 +442,7 @@ func TestRoundAlerts(t *testing.T) {
 				refusal := health.Refusal{Reason: "signer_error", Detail: "locked on " + id, At: now.Add(-age).UnixMilli()}
 				f.report(func(r *health.Report) { r.Signing.Refusal = refusal }, id)
 			}
-			f.want("warning slots_missed: 2 of the last 24 *: b could not sign; the gate of b *: locked on b; hint")
+			f.want("warning slots_missed: 2 of the last 24 *: b could not sign; locked on b; hint")
 		},
 		"the end of a lease explains no missed slot": func(f *fixture) {
 			f.apply(window(slotNow.WindowFirst(), 2))
@@ -452,9 +453,10 @@ func TestRoundAlerts(t *testing.T) {
 			refuse("no_lease")
 			f.want("info slots_missed: *were missed; hint")
 			refuse("out_of_range")
-			f.want("warning slots_missed: *were missed: a could not extend its lease in time")
+			f.want("warning slots_missed: *were missed: a could not sign; it could not extend its lease in time")
 			f.State.Lease.Last = slotNow - 11
-			f.want("critical no_holder", "warning slots_missed: *were missed; hint")
+			f.at(6)
+			f.want("critical no_holder", "warning slots_missed: *were missed: no member could take over from a")
 		},
 		"an outage that is over stays a warning after a yield": func(f *fixture) {
 			first := slotNow.WindowFirst() - 120

@@ -8,6 +8,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -37,7 +38,6 @@ type Snapshot struct {
 	LeaseReason string              // the local lease controller's last decision; ignored unless Leading
 	LeaseCause  control.LeaseCause  // the cause behind LeaseReason
 	Doubled     uint64              // double-signed blocks that the local member has seen
-	OwnCount    control.OwnCount
 
 	CertificateEnds    time.Time // when the local member's certificate expires; zero without TLS
 	CertificateProblem string    // a problem with that certificate or its renewal
@@ -48,8 +48,8 @@ type Snapshot struct {
 	OperationReason func(id uint64) string
 	// Owner returns the producer of a recent slot according to the local node.
 	Owner func(chain.Slot) (producer string, known bool)
-	// Marks returns the local node's view of one of our windows, in the format of wire.Window.Slots, or "".
-	Marks func(first chain.Slot) string
+
+	marks *production.Marks // set by withMarks
 }
 
 func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }

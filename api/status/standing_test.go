@@ -8,6 +8,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -46,14 +47,14 @@ func TestARemovedMemberSaysOnlyThat(t *testing.T) {
 
 func TestAMemberWithoutAQuorumLooksAtTheChain(t *testing.T) {
 	const schedule = 21
-	// counted gives the local tally one window of alice, which began that many slots ago.
+	// counted has the local node report one window of alice, which began that many slots ago.
 	counted := func(f *fixture, ago chain.Slot, marks string) {
 		f.State.Round.Schedule = append(strings.Fields(strings.Repeat("other ", schedule-1)), "alice")
 		f.State.Round.Windows = nil
-		signed := strings.Count(marks, "s")
-		f.OwnCount.Windows = []fsm.Window{{
-			Producer: "alice", First: (slotNow - ago).WindowFirst(), Due: 12, Signed: signed, Missed: 12 - signed, Slots: marks,
-		}}
+		f.State.History = nil
+		f.State.Past = []fsm.Lease{{Epoch: 2, First: 12, Last: f.State.Lease.First - 1}}
+		seen := production.Marks{{Account: "alice", First: (slotNow - ago).WindowFirst(), Slots: marks}}
+		f.report(func(r *health.Report) { r.Marks = seen }, "b")
 	}
 	own := func(f *fixture, edit func(*health.Report)) { f.report(edit, "b") }
 	const whole = "ssssssssssss"

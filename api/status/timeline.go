@@ -24,7 +24,7 @@ func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 				wire.TimelineEntry{Text: operationText(o), Members: operationMembers(o), Operation: idText(o.ID)})
 		}
 	}
-	for _, i := range slices.Backward(incidents(state.History, now)) {
+	for _, i := range slices.Backward(incidents(state, now)) {
 		t.addIncident(i)
 	}
 	slices.Reverse(t.entries) // so that the later of two simultaneous entries comes first
@@ -53,7 +53,7 @@ func (t *timeline) add(e fsm.Event, entry wire.TimelineEntry) {
 }
 
 func (t *timeline) addIncident(i *incident) {
-	entry := wire.TimelineEntry{Text: i.view().Text, Incident: true, Members: []string{i.Subject, i.lostHolder}}
+	entry := wire.TimelineEntry{Text: i.Text, Incident: true, Members: i.members}
 	for _, o := range t.state.Operations {
 		if failed(o) && o.Ended == i.At && o.Kind == i.Details().Operation {
 			entry.Operation, entry.Members = idText(o.ID), operationMembers(o)

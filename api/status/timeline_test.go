@@ -41,7 +41,7 @@ func TestTimeline(t *testing.T) {
 	run(t, map[string]func(*fixture){
 		"ordered by the start, not by when it was recorded": func(f *fixture) {
 			f.at(60, failover)
-			f.at(70, fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no quorum", Since: millisAt(30), Until: millisAt(50)})
+			f.at(70, fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no quorum", Since: millisAt(30), Until: millisAt(40)})
 			f.wantTimeline("failover from a to b: not heard [a b] incident=true operation=",
 				"no quorum [] incident=true operation=")
 		},

@@ -22,6 +22,8 @@ type Event struct {
 	Text    string `json:"text"`
 	Since   string `json:"since,omitempty"` // start and end, if the event covers a period
 	Until   string `json:"until,omitempty"`
+
+	Outage *Outage `json:"outage,omitempty"` // set for an incident that cost slots
 }
 
 // Gap reports that a resumed stream has missed events that are no longer in the history.

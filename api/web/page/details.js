@@ -4,7 +4,8 @@
 //   note      why the view is empty or out of date
 //   percent   of a progress bar
 //   actions   [{label, run}]
-//   sections  [{title, note, facts: {name: content}, rows: [{key, cells: {column: content}}], output}],
+//   sections  [{title, note, facts: {name: content}, rows: [{key, cells: {column: content}}], output,
+//             chart: {bars: [{key, kind, share, text}], ends}}],
 //             or what timelineSection returns
 //
 // Everything but the title is optional. Empty facts, columns and sections are left out.
@@ -15,10 +16,13 @@ import {backupsView, backupView} from './backup-view.js'
 import {jobView} from './job-view.js'
 import {memberView} from './member-view.js'
 import {operationsView, operationView} from './operation-view.js'
+import {reportView} from './report-view.js'
 import {historyView, showEntries} from './timeline.js'
 
-const itemViews = new Map(Object.entries({member: memberView, operation: operationView, job: jobView, backup: backupView}))
-const listViews = new Map(Object.entries({operations: operationsView, backups: backupsView, history: historyView}))
+const itemViews = new Map(Object.entries({
+  member: memberView, operation: operationView, job: jobView, backup: backupView, report: reportView
+}))
+const listViews = new Map(Object.entries({operations: operationsView, backups: backupsView, history: historyView, report: reportView}))
 
 function currentView() {
   const {name, id} = currentRoute()
@@ -58,21 +62,34 @@ function setOptional(node, content) {
 
 function buildSection() {
   const table = make('table', '', {head: make('thead', '', {row: make('tr')}), body: make('tbody')})
-  const section = make('section', 'card', {title: make('h3'), note: 'p', facts: 'dl', table, list: 'ol', output: 'pre'})
+  const chart = make('div', 'chart', {bars: 'div', ends: 'div'})
+  const section = make('section', 'card', {title: make('h3'), note: 'p', facts: 'dl', chart, table, list: 'ol', output: 'pre'})
   section.parts.output.tabIndex = 0 // it scrolls
   return section
 }
 
 function fillSection(section, s) {
-  const {title, note, facts, table, list, output} = section.parts
-  section.classList.toggle('wide', !s.facts)
+  const {title, note, facts, chart, table, list, output} = section.parts
+  section.classList.toggle('wide', !s.facts && !s.chart)
   setOptional(title, s.title)
   setOptional(note, s.note)
   setFacts(facts, factsOf(s))
+  fillChart(chart, s.chart)
   fillTable(table, s.rows ?? [])
   setVisible(list, s.entries?.length)
   showEntries(list, s.entries ?? [], s.limit)
   setOptional(output, s.output)
+}
+
+function fillChart(node, chart) {
+  setVisible(node, chart)
+  syncRows(node.parts.bars, chart?.bars ?? [], bar => bar.key, () => make('span', '', {bar: make('i')}), (column, bar) => {
+    setAttr(column, 'role', 'img')
+    setAttr(column, 'title', bar.text)
+    setAttr(column.parts.bar, 'data-slot', bar.kind)
+    column.parts.bar.style.height = `${100 * bar.share}%`
+  })
+  setContent(node.parts.ends, chart?.ends ?? [])
 }
 
 function fillTable(table, rows) {

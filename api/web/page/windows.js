@@ -21,7 +21,7 @@ export function show(o) {
   const own = r.windows.find(w => w.counted_by)
   const periods = uncounted(r, 7 * day)
   const notes = [...own ? [`The latest windows were counted by ${own.counted_by} alone.`] : [], ...periods.slice(0, maxPeriods).map(period)]
-  if (periods.length > maxPeriods) notes.push(`And ${periods.length - maxPeriods} more, which roundtable round --days lists.`)
+  if (periods.length > maxPeriods) notes.push(`And ${periods.length - maxPeriods} more, which the report lists.`)
   if (Date.parse(r.counted_since) > now() - 7 * day) notes.push(`Not counted before ${formatMoment(r.counted_since)}.`)
   if (r.unconfirmed_since) notes.unshift(`Our blocks since ${formatMoment(r.unconfirmed_since)} are unconfirmed.`)
   setText($('counted'), notes.join(' '))
