@@ -151,7 +151,7 @@ func (t *tracker) dueHistory(outage bool, now time.Time) (list []notification) {
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
 	for _, h := range t.pending {
 		if h.IsLoss && outage {
-			h.DueAt = latest(h.DueAt, now)
+			h.DueAt = now // it goes out with the all-clear, and not in a batch after it
 		}
 		code := h.Event.Code
 		held[code] = held[code] || (h.IsLoss && outage) || now.Before(h.DueAt)

@@ -31,11 +31,12 @@ type wish struct {
 // message is going out anyway. Consequences then go with their causes, and so do the ends of outages that flapping has
 // delayed, since the message will say that we produce.
 func (t *tracker) want(in input, sending bool) (wishes []*wish) {
+	allClear := sending && in.production == producing && t.anOutageEnds(in.now)
 	for _, a := range t.alerts {
 		if a.isIdle() {
 			continue
 		}
-		w := &wish{trackedAlert: a, severity: a.settledSeverity(in, sending)}
+		w := &wish{trackedAlert: a, severity: a.settledSeverity(in, sending, allClear)}
 		w.isSent = t.log[a.key].isOpen() && !a.isEscalating()
 		w.isHeld = t.followsFailover(a) && in.now.Sub(t.failoverAt) < failoverWindow
 		wishes = append(wishes, w)
@@ -58,6 +59,17 @@ func (t *tracker) want(in input, sending bool) (wishes []*wish) {
 	return wishes
 }
 
+// anOutageEnds reports whether the end of an outage's alert can be sent. Its other alerts may have fallen a little
+// later, and go with it.
+func (t *tracker) anOutageEnds(now time.Time) bool {
+	for _, a := range t.alerts {
+		if claimsOutage(a.Alert) && !a.fellAt.IsZero() && now.Sub(a.overAt) >= resolveDelay {
+			return true
+		}
+	}
+	return false
+}
+
 func (a *trackedAlert) isEscalating() bool {
 	return a.own == wire.Critical && a.logged != wire.Critical
 }
@@ -68,10 +80,12 @@ func (w *wish) isSettled() bool {
 }
 
 // settledSeverity returns what the receiver was told, until a change has lasted long enough.
-func (a *trackedAlert) settledSeverity(in input, sending bool) string {
+func (a *trackedAlert) settledSeverity(in input, sending, allClear bool) string {
 	isNews := a.isEscalating() || (a.own != "" && a.logged == "")
 	dueAt := a.endDueAt()
-	if sending && isOutage(a.Alert) {
+	if allClear && isOutage(a.Alert) {
+		dueAt = a.overAt
+	} else if sending && isOutage(a.Alert) {
 		dueAt = a.overAt.Add(resolveDelay)
 	}
 	switch {
