@@ -63,10 +63,12 @@ func TestTables(t *testing.T) {
 			Until: "2026-11-21T11:00:10.000Z",
 		},
 		{Index: 60, At: "2026-11-21T02:00:30.000Z", Kind: "quorum.lost", Text: "nobody could sign: no majority",
-			Since: "2026-11-21T02:00:00.000Z", Until: "2026-11-21T02:01:10.000Z"},
+			Since: "2026-11-21T02:00:00.000Z", Until: "2026-11-21T02:01:10.000Z",
+			Outage: &wire.Outage{Also: []string{"no member could take over"}}},
 	})
+	f.on("GET /cluster/report?month=2026-10", exampleReport())
 	for name, args := range map[string]string{
-		"history": "history", "history-incidents": "history --incidents --since 12h",
+		"report": "report --month 2026-10", "history": "history", "history-incidents": "history --incidents --since 12h",
 		"history-kind": "history --kind lease --lines 2", "history-kind-json": "history --kind lease.granted --output json",
 		"members": "members", "raft": "raft", "raft-all": "raft --all", "lease": "lease",
 		"round": "round", "round-hours": "round --hours", "round-days": "round --days",
@@ -137,6 +139,7 @@ func TestExitCodes(t *testing.T) {
 		{"handoff b --to c", exit.Usage, `"b" and --to "c"`, "specify the member once"},
 		{"handoff b c", exit.Usage, "at most 1 arg", "roundtable handoff --help"},
 		{"handoff --timeout 0s", exit.Usage, "--timeout must be more", "30s"},
+		{"report --month 10", exit.Usage, `"10" is not a month`, "--month 2026-12"},
 		{"history --lines 0", exit.Usage, "--lines", ""},
 		{"drill mix kill-holdr", exit.Usage, `no scenario "kill-holdr"`, "kill-holder"},
 		{"drill mix --runs 0", exit.Usage, "--runs 0", ""},
@@ -247,5 +250,21 @@ func TestConfigProblems(t *testing.T) {
 		"nodes: unknown key\nhint: did you mean [node]?", filepath.Join(dir, "config.toml"))
 	if code != exit.Failed || out != "" || !strings.HasPrefix(errs, want) {
 		t.Errorf("exit %d: %q, want %q", code, errs, want)
+	}
+}
+
+func exampleReport() wire.SlotReport {
+	return wire.SlotReport{
+		Cluster: "eos", Producers: []string{"alice", "bob"}, From: "2026-10-01", To: "2026-10-31",
+		Due: 255_084, Signed: 255_020, Missed: 64, Minor: 3, Percent: new(99.974),
+		Uncounted: []wire.Uncounted{{Since: "2026-10-20T10:00:00.000Z", Until: "2026-10-20T10:00:06.000Z"}},
+		Outages: []wire.Outage{{
+			Since: "2026-10-14T03:12:05.000Z", Until: "2026-10-14T03:20:35.000Z", FirstSlot: 1000, LastSlot: 2019, Missed: 59,
+			Times: 2, Accounts: []string{"alice", "bob"}, Text: "the cluster had lost the chain", Detail: "no peers",
+			Also: []string{"nodeos paused for lack of votes"},
+		}, {
+			Since: "2026-10-31T23:59:59.000Z", Until: "2026-11-01T00:00:01.000Z", FirstSlot: 9000, LastSlot: 9003, Missed: 4,
+			Times: 1, Accounts: []string{"bob"}, Text: "failover from a to b",
+		}},
 	}
 }

@@ -134,7 +134,7 @@ func (d *dashboard) address(l net.Listener) string {
 
 // forwardedRoutes lists the requests that the page needs. No others reach the cluster.
 var forwardedRoutes = []string{
-	"GET /cluster", "GET /cluster/timeline", "GET /cluster/history", "GET /session",
+	"GET /cluster", "GET /cluster/timeline", "GET /cluster/history", "GET /cluster/report", "GET /session",
 	"GET /cluster/operations", "GET /cluster/operations/{id}", "GET /cluster/backups", "GET /cluster/backups/{id}",
 	"GET /cluster/jobs", "GET /cluster/jobs/{id}/logs",
 	"POST /cluster/handoff", "POST /cluster/maintenance", "DELETE /cluster/operations/{id}",

@@ -109,7 +109,7 @@ func historyCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "history", Short: "Show past events, newest first", Args: onlyArgs("list"),
 		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
-a failover or lost quorum, one per line.`,
+a failover or lost quorum, one per line. An outage has its consequences below it.`,
 		Example: "roundtable history --lines 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if limit < 1 {

@@ -81,7 +81,7 @@ func rootCommand() *cobra.Command {
 		"daily": {statusCommand(), handoffCommand(), historyCommand(), logsCommand(), doctorCommand(), maintenanceCommand()},
 		"inspect": {
 			clustersCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
-			raftCommand(), operationsCommand(), eventsCommand(), blockCommand(), supportCommand(),
+			reportCommand(), raftCommand(), operationsCommand(), eventsCommand(), blockCommand(), supportCommand(),
 		},
 		"change": {
 			takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),

@@ -23,12 +23,12 @@ const inJournal = "the members' journals may have them (journalctl -u roundtable
 
 var (
 	eventList     = listKind{"event", "use --since without --lines, or a larger --lines", "only some incidents are kept longer"}
-	incidentList  = listKind{"incident", eventList.toSeeMore, eventList.elsewhere}
+	incidentList  = listKind{"incident", eventList.toSeeMore, "outages and some others are kept longer"}
 	logList       = listKind{"line", eventList.toSeeMore, inJournal}
 	operationList = listKind{"operation", "", "roundtable history --kind operation may have their outcomes"}
 	leaseList     = listKind{"lease", "add --output json", ""}
 	windowList    = listKind{"window", "add --output json, or --hours for totals", ""}
-	hourList      = listKind{"hourly total", "add --since", "the cluster keeps 30 days"}
+	hourList      = listKind{"hourly total", "add --since", "the cluster keeps 30 days; roundtable report has older days"}
 	runList       = listKind{"run", "", "the job's counts include them"}
 )
 

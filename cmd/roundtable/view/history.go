@@ -20,6 +20,12 @@ func History(w *term.Printer, list []wire.Event, incidents bool) {
 	if incidents { // an incident's text already names the members
 		for _, e := range list {
 			rows = append(rows, []any{DateTime(e.At), eventDetails(e)})
+			if e.Outage == nil {
+				continue
+			}
+			for _, also := range e.Outage.Also {
+				rows = append(rows, []any{"", "also: " + also})
+			}
 		}
 		w.Table([]string{"at", "incident"}, rows)
 		return
