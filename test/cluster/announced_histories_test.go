@@ -70,7 +70,12 @@ func TestTheLastMessageIsTrue(t *testing.T) {
 }
 
 func startOnCall(t *testing.T) *onCall {
-	b := layOut(t, drill.Options{Producers: 3, Wire: true})
+	return layOut(t, drill.Options{Producers: 3, Wire: true}).onCall()
+}
+
+// onCall connects a chat, and starts the cluster.
+func (b *sandbox) onCall() *onCall {
+	t := b.T
 	o := &onCall{sandbox: b, chat: newChat(t), m1: b.Get("m1"), m2: b.Get("m2"), m3: b.Get("m3")}
 	t.Cleanup(func() { o.chat.log(t) })
 	b.Configure(nil, func(m *drill.Member) string {

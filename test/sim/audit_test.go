@@ -49,8 +49,8 @@ func (m *member) snapshot() *status.Snapshot {
 	raft := m.cluster.Metrics()
 	s := &status.Snapshot{
 		Self: m.id, Now: m.clock.Now(), Uptime: time.Hour, Peers: m.cluster.Peers(), Servers: m.cluster.Raft().Peers,
-		Led: raft.Led, Elections: raft.Recent, Candidates: m.manager.Candidates(), OwnCount: m.manager.OwnCount(),
-		Owner: m.manager.ProducerOf, Marks: m.manager.SlotResults,
+		Led: raft.Led, Elections: raft.Recent, Candidates: m.manager.Candidates(),
+		Owner: m.manager.ProducerOf,
 	}
 	s.State, _ = m.cluster.View()
 	s.Leader, _ = m.cluster.Leader()

@@ -26,6 +26,8 @@ type ledger struct {
 	due       []dueSlot
 	stretches []stretch
 	changes   []time.Time // an account began to miss or to sign, or a stretch or a schedule began
+
+	hasNewSchedule bool
 }
 
 // streak counts an account's latest slots that were all signed, or all missed.
@@ -46,6 +48,7 @@ func (w *world) readLedger(first chain.Slot) (l ledger) {
 	version := uint32(0)
 	for slot := first; slot < currentSlot()-2; slot++ { // the newest blocks are on their way
 		if next := w.peers.scheduleVersion(slot); next != version {
+			l.hasNewSchedule = slot > first
 			version = next
 			streaks = scheduledStreaks(streaks, w.peers.accounts, w.peers.scheduleAt(slot))
 			l.changes = append(l.changes, slotTime(slot))

@@ -18,6 +18,7 @@ type outageRun struct {
 
 	samples  []sample
 	messages []message
+	report   finalReport
 }
 
 // injection is a fault as it happened. Its step names members by their ids.
@@ -134,6 +135,9 @@ func (r *outageRun) String() string {
 		add(m.at, "%s sends %q%s", m.Teller, m.Production, m.describeEvents())
 	}
 	slices.Sort(lines)
+	for _, e := range slices.Backward(r.report.incidents) {
+		lines = append(lines, fmt.Sprintf("incident from %s to %s: %s", e.Since, e.Until, e.Text))
+	}
 	return strings.Join(lines, "\n")
 }
 

@@ -35,6 +35,9 @@ var outageRules = []struct {
 	{"being voted out ends the pages", whileLedgerIs(wire.VerdictIdle, (*outageRun).checkNoClaim)},
 	{"no change, no news", (*outageRun).checkOnlyRepeats},
 	{"no outage, no page", (*outageRun).checkNoFalsePage},
+	{"the report has the ledger's totals", (*outageRun).checkTotals},
+	{"each missed slot is in one record", (*outageRun).checkRecords},
+	{"one fault, one record", (*outageRun).checkCause},
 }
 
 // whileLedgerIs applies a check to every sample for which the ledger calls for a verdict.

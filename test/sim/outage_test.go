@@ -20,7 +20,8 @@ var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81}
 
 // TestOutagesAreTold checks what the operator learns about production, under random faults on a random chain. Every
 // member runs the real API, announcer and heartbeat (outage_monitor_test.go). What they show and send
-// (outage_record_test.go) must agree with the final chain (outage_ledger_test.go), as outage_rules_test.go defines.
+// (outage_record_test.go) and finally report (outage_report_test.go) must agree with the final chain
+// (outage_ledger_test.go), as outage_rules_test.go defines.
 func TestOutagesAreTold(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs")
@@ -102,6 +103,9 @@ func drawOutage(seed uint64) (p outagePlan) {
 	if d.IntN(3) == 0 && second.Kind != "yield" && second.Kind != first.Kind {
 		p.Steps = append(p.Steps, second)
 	}
+	if d.IntN(2) == 0 { // the world begins at 01:00 on January 1, and the run now spans the month's end
+		p.Phase += span(31*24*time.Hour - time.Hour - 3*time.Minute)
+	}
 	return p
 }
 
@@ -169,7 +173,7 @@ func (r *outageRun) play(w *world) error {
 	if err := errors.Join(w.startAll(w.members...), w.settle()); err != nil {
 		return err
 	}
-	first := w.newest().Lease.First
+	first := w.firstLeased()
 	var begin, end time.Duration
 	for _, st := range w.sched.Steps {
 		begin += time.Duration(st.After)
@@ -185,7 +189,7 @@ func (r *outageRun) play(w *world) error {
 		r.ledger = w.readLedger(first)
 		twoSamplesAgo := time.Now().Add(-2 * sampleInterval)
 		if time.Since(healed) > timeToTell+sampleInterval && r.ledger.verdictAt(twoSamplesAgo) == wire.VerdictProducing {
-			return nil
+			return r.readReport(w, first)
 		}
 	}
 	return fmt.Errorf("production is not steady %v after the last fault; %s", timeToRecover, w.leaseReason())

@@ -105,13 +105,6 @@ func TestTheSurvivorCountsAnOutage(t *testing.T) {
 				if err := errors.Join(w.killAll(gone...), w.pass(5*time.Minute)); err != nil {
 					return err
 				}
-				own, missed := survivor.manager.OwnCount(), 0
-				for _, window := range own.Windows {
-					missed += window.Missed
-				}
-				if want := w.missedOnChain(survivor, from, own.Next-1); missed != want || (producers > 1) != (missed > 150) {
-					return fmt.Errorf("its own count has %d missed slots, the chain %d", missed, want)
-				}
 				if err := errors.Join(w.startAll(gone...), w.settle(), w.pass(time.Minute)); err != nil {
 					return err
 				}
