@@ -201,6 +201,7 @@ func (c *correction) round(r *Round) {
 	next := chain.SlotAt(c.now).WindowFirst()
 	if c.isFuture(r.Skipped.UnixMilli()) {
 		r.Skipped = next - 1
+		r.SameSince = min(r.SameSince, next)
 		r.Gaps = withoutFunc(r.Gaps, func(g UncountedSlots) bool { return g.First >= next })
 		r.Gaps = eachOf(r.Gaps, func(g *UncountedSlots) { g.Last = min(g.Last, r.Skipped) })
 		c.count++

@@ -126,6 +126,9 @@ func (o Outage) joined(later Outage, producers int) Outage {
 	if !o.Reaches(later.First, producers) {
 		o.Repeats++
 	}
+	if later.First <= o.First { // otherwise the outage has a new beginning, whose cause must be found
+		o.Explanation = later.Explanation
+	}
 	o.First = min(o.First, later.First)
 	o.Last = max(o.Last, later.Last)
 	o.Missed += later.Missed
@@ -133,9 +136,6 @@ func (o Outage) joined(later Outage, producers int) Outage {
 	if later.Index > o.Index {
 		o.Index = later.Index
 		o.At = later.At
-	}
-	if o.Cause == "" {
-		o.Explanation = later.Explanation
 	}
 	return o
 }

@@ -26,6 +26,11 @@ func amongThree(t testing.TB) *State {
 	return must(t, leased(t), PutRound{Version: 1, Schedule: []string{"alice", "x", "y"}})
 }
 
+// settled counts a window for the first and the last time.
+func settled(t *testing.T, s *State, w Window) *State {
+	return must(t, s, PutWindow{w}, SettleWindow{w})
+}
+
 func explainLast(s *State, cause OutageCause) Command {
 	o := s.Round.Outages[len(s.Round.Outages)-1]
 	return ExplainOutage{o.First, o.Index, Explanation{Cause: cause}}
@@ -58,17 +63,17 @@ func TestARunOfMissesIsOneRecord(t *testing.T) {
 func TestRecordsFollowRecounts(t *testing.T) {
 	s := must(t, amongThree(t), PutWindow{aliceIn(0, allSigned)}, PutWindow{aliceIn(1, allMissed)})
 	stale := explainLast(s, OutageUnknown)
-	s = must(t, s, explainLast(s, OutageChainLost), SettleWindow{aliceIn(0, "ssssssmmmmmm")})
-	wantOutages(t, s, "6-47 18 x1 chain_lost")
+	s = must(t, s, explainLast(s, OutagePaused), SettleWindow{aliceIn(0, "ssssssmmmmmm")})
+	wantOutages(t, s, "6-47 18 x1 ") // a new beginning may have another cause
 	refuses(t, s, stale, explainLast(s, ""))
 
-	s = must(t, s, SettleWindow{aliceIn(1, allSigned)})
+	s = must(t, s, explainLast(s, OutageChainLost), SettleWindow{aliceIn(1, allSigned)})
 	wantOutages(t, s, "6-11 6 x1 chain_lost")
 	wantOutages(t, must(t, s, SettleWindow{aliceIn(0, allSigned)}))
 }
 
 func TestAMinorLossIsOnlyCounted(t *testing.T) {
-	s := must(t, amongThree(t), PutWindow{aliceIn(0, "ssssssssssmm")})
+	s := settled(t, amongThree(t), aliceIn(0, "ssssssssssmm"))
 	s = must(t, s, explainLast(s, OutageMinor))
 	for round := range maxWindows {
 		if days := s.Round.Totals(); days[0].Minor != 2 || len(s.Round.Outages) != 1 {
@@ -82,13 +87,13 @@ func TestAMinorLossIsOnlyCounted(t *testing.T) {
 }
 
 func TestTheSmallestOldRecordMakesRoom(t *testing.T) {
-	s := must(t, amongThree(t), PutWindow{aliceIn(0, allMissed)}, PutWindow{aliceIn(2, "sssmmsssssss")})
+	s := settled(t, must(t, amongThree(t), PutWindow{aliceIn(0, allMissed)}), aliceIn(2, "sssmmsssssss"))
 	for i := range maxOutageRecords - 1 {
 		slots := "sssmmmssssss"
 		if i >= maxOutageRecords-newestOutageRecords {
 			slots = "sssmssssssss"
 		}
-		s = must(t, s, PutWindow{aliceIn(4+2*i, slots)})
+		s = settled(t, s, aliceIn(4+2*i, slots))
 	}
 	list := s.Round.Outages
 	if minor := s.Round.Totals()[0].Minor; len(list) != maxOutageRecords || list[0].Missed != 12 || minor != 2 {
@@ -136,12 +141,36 @@ func TestRecordsAddUp(t *testing.T) {
 
 func TestASignedWindowThatNeverBecameFinalIsCountedAgain(t *testing.T) {
 	s := must(t, amongThree(t), PutWindow{aliceIn(0, allSigned)}, SettleWindow{aliceIn(0, allSigned)})
-	for round := range maxWindows + 2 {
-		s = must(t, s, PutWindow{aliceIn(round+1, allSigned)})
+	s = must(t, s, PutWindow{aliceIn(1, "ssssssssssmm")})
+	for round := range maxWindows + 1 {
+		s = must(t, s, PutWindow{aliceIn(round+2, allSigned)})
 	}
+	wantOutages(t, s)
 	want := []UncountedSlots{{aliceIn(1, "").First, aliceIn(3, "").First - 1}}
 	if signed := s.Round.Totals()[0].Signed; !slices.Equal(s.Round.Gaps, want) || signed != 12*(maxWindows+1) {
 		t.Errorf("got the gaps %v and %d signed slots, want %v left out", s.Round.Gaps, signed, want)
+	}
+}
+
+func TestAWindowThatWasNotOursLeavesAGap(t *testing.T) {
+	s := must(t, amongThree(t), PutWindow{aliceIn(0, allSigned)}, PutWindow{aliceIn(1, allMissed)})
+	s = must(t, s, SettleWindow{Window{Producer: "alice", First: 3636, Slots: "............"}})
+	if day := s.Round.Totals()[0]; !slices.Equal(s.Round.Gaps, []UncountedSlots{{3612, 3647}}) || day.Missed != 0 {
+		t.Errorf("got the gaps %v and %+v, want the round left out", s.Round.Gaps, day)
+	}
+	wantOutages(t, s)
+}
+
+func TestAGapRemembersItsScheduleLongerThanTheHistory(t *testing.T) {
+	s := amongThree(t)
+	s.History[len(s.History)-1].At = chain.Slot(3000).UnixMilli()
+	s = must(t, s, NoteGap{UncountedSlots{3600, 7199}})
+	s.History = slices.Repeat([]Event{{At: chain.Slot(9000).UnixMilli()}}, maxHistory)
+	if got := s.SameScheduleSince(); got != 3000 {
+		t.Errorf("got slot %d, want 3000", got)
+	}
+	if got := must(t, s, PutRound{Version: 2, Schedule: []string{"alice"}}).SameScheduleSince(); got != 9000 {
+		t.Errorf("got slot %d after a new schedule, want what the history tells", got)
 	}
 }
 

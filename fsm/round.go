@@ -41,6 +41,8 @@ type Round struct {
 	Days          []Day   `json:"days,omitempty"`           // what Hours no longer has, oldest first, bounded; see Totals
 	Outages       Outages `json:"outages,omitempty"`        // bounded
 	RecordedSince int64   `json:"recorded_since,omitempty"` // Unix ms; the slots counted earlier are in no outage
+	// SameSince is a slot from which Schedule is known to be unchanged; 0: see State.SameScheduleSince.
+	SameSince chain.Slot `json:"same_since,omitempty"`
 }
 
 // ProducerRound is one producer's status in the round.
@@ -107,6 +109,7 @@ func (c PutRound) apply(s *State, e Entry) error {
 	}
 	if c.Version != s.Round.Version || len(s.Round.Schedule) == 0 {
 		s.addHistory(e, "round.schedule", "", "version %d, %d producers", c.Version, len(c.Schedule))
+		s.Round.SameSince = 0
 	}
 	s.Round.Version = c.Version
 	s.Round.Schedule = c.Schedule
@@ -150,7 +153,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 		windows = slices.Insert(windows, i, w)
 	}
 	if len(windows) > maxWindows {
-		s.uncountIfDoubtful(windows[0], windows[1].First)
+		s.uncountIfDoubtful(windows[0], windows[1:])
 		windows = windows[1:]
 	}
 	s.Round.Windows = windows

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,7 +28,7 @@ func (g UncountedSlots) isValid() bool {
 }
 
 // SettleWindow stores a window's final result from the irreversible chain. It replaces the first count, which may have
-// come from an abandoned fork. Since version 6.
+// come from an abandoned fork. If no slot is due, the window was not ours. Since version 6.
 type SettleWindow struct {
 	Window Window `json:"window"`
 }
@@ -64,6 +65,9 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 	}
 	if err := s.putWindow(e, w); err != nil {
 		return err
+	}
+	if w.Due == 0 && s.useVersion(OutagesSince) {
+		s.uncountBefore(w)
 	}
 	if w.Missed < before.Missed {
 		s.record(e, w.event("round.corrected"))
@@ -108,20 +112,39 @@ func (s *State) setGaps(gaps []UncountedSlots) {
 	limit := maxGapsBefore13
 	if s.useVersion(OutagesSince) {
 		limit = maxGaps
+		s.Round.SameSince = s.SameScheduleSince() // filling a long gap takes more lines than the history has
 	}
 	s.Round.Gaps = gaps[max(0, len(gaps)-limit):]
 }
 
 // uncountIfDoubtful handles a window that leaves Round.Windows, and so can no longer be corrected. A node that is cut off
 // signs window after window on a fork of its own. So a signed window that never became final turns into a gap, which is
-// counted again from the irreversible chain. next is the first slot of the next stored window.
-func (s *State) uncountIfDoubtful(w Window, next chain.Slot) {
+// counted again from the irreversible chain. later are the windows that stay.
+func (s *State) uncountIfDoubtful(w Window, later []Window) {
 	schedule := s.Round.Schedule
-	isDoubtful := w.Signed == chain.WindowSlots && w.Slots != "" && !s.Round.IsFinal(w.First)
+	isDoubtful := w.Signed > 0 && w.Due == chain.WindowSlots && w.Slots != "" && !s.Round.IsFinal(w.First)
 	ours, scheduled := (w.First + chain.WindowSlots).Next(schedule, s.Cluster.Ours)
 	if isDoubtful && scheduled && !chain.Gapless(schedule, s.Cluster.Ours) && s.useVersion(OutagesSince) {
 		s.addWindowToHour(Window{First: w.First, Slots: w.Slots}, w)
-		s.addGap(UncountedSlots{w.First, min(ours, next) - 1})
+		s.Round.Outages = s.Round.Outages.without(w, later)
+		s.addGap(UncountedSlots{w.First, min(ours, later[0].First) - 1})
+	}
+}
+
+// uncountBefore handles a window that has turned out to be another producer's. The schedule had changed unseen, so
+// nobody has counted our true window, which may lie anywhere since the previous one.
+func (s *State) uncountBefore(w Window) {
+	gap := UncountedSlots{w.First, w.First.WindowLast()}
+	if i, _ := slices.BinarySearchFunc(s.Round.Windows, w, byFirstSlot); i > 0 {
+		gap.First = s.Round.Windows[i-1].First + chain.WindowSlots
+	}
+	for _, g := range s.Round.Gaps {
+		if g.First <= w.First {
+			gap.First = max(gap.First, g.Last+1)
+		}
+	}
+	if gap.isValid() {
+		s.addGap(gap)
 	}
 }
 
@@ -217,4 +240,9 @@ func (s *State) ScheduleSince() chain.Slot {
 		}
 	}
 	return 0
+}
+
+// SameScheduleSince returns a slot from which the schedule is known to be unchanged.
+func (s *State) SameScheduleSince() chain.Slot {
+	return cmp.Or(s.Round.SameSince, max(s.ScheduleSince(), chain.SlotAt(s.HistoryCompleteSince())))
 }

@@ -137,6 +137,9 @@ func lineIncidents(state *fsm.State, now int64) (list []*incident) {
 			i.until = cmp.Or(e.Until, now)
 			i.isLasting = true
 			isIncident = true
+			if e.Kind == fsm.ProductionWithheld {
+				i.until = control.WithheldUntil(state, e, now)
+			}
 		case "lease.granted":
 			d := e.Details()
 			i.members = []string{d.Lost, e.Subject}

@@ -94,7 +94,8 @@ func TestIncidents(t *testing.T) {
 			f.at(62, alarm("finality", "a", ""))
 			f.at(80, missedAt(54, 2), missedAt(60, 12), missedAt(66, 12))
 			f.explain()
-			f.wantIncidents("the cluster had lost the chain: no peers; 26 slots missed [nodeos paused for lack of votes a: oops]")
+			f.wantIncidents("the cluster had lost the chain: no peers; 26 slots missed " +
+				"[nodeos paused for lack of votes a: oops]")
 			if e := Incidents(f.State, millisAt(80))[0]; e.Until != "" || e.Outage.Until != "" {
 				f.Errorf("got %+v, want no end", e)
 			}

@@ -13,7 +13,8 @@ import (
 )
 
 // The marks of our slots have three sources. The counted windows go back furthest. The nodes that follow the chain
-// report the last two rounds and what is not counted yet, and overrule them. The lease fills in what neither knows, but only with misses.
+// report the last two rounds and what is not counted yet, and overrule them. The lease fills in what neither knows,
+// but only with misses.
 
 const (
 	// maxGaplessHeadAge is how old the head may be if every slot is ours, in slots. It allows for a slow failover.

@@ -16,6 +16,9 @@ const (
 	reasonUnknownLoss    = "our peers are cut off too, our nodes reject the chain's blocks, or the chain has halted"
 )
 
+// reasonOthersDown is the one reason that keeps none of our blocks from the chain.
+const reasonOthersDown = "outside APIs have the same blocks, so other producers are down"
+
 // ChainLoss describes a cluster whose nodes all lack recent blocks from over a third of the producers.
 type ChainLoss struct {
 	health.Isolation        // that of the node which had the chain last
@@ -50,7 +53,7 @@ func LostChain(s *fsm.State, peers map[string]health.Peer) (loss ChainLoss, lost
 	}
 	switch outside := OutsideView(peers); {
 	case outside.Confirmed > loss.Since:
-		loss.Reason = "outside APIs have the same blocks, so other producers are down"
+		loss.Reason = reasonOthersDown
 	case !healthy && mostPeers >= nodes:
 		loss.Reason = reasonNodesUnhealthy
 	case outside.Running:

@@ -1,11 +1,14 @@
 package control
 
 import (
+	"cmp"
 	"testing"
 
 	"roundtable/chain"
 	"roundtable/fsm"
 )
+
+func ownedBy(name string) ownerFinder { return func(chain.Slot) (string, bool) { return name, true } }
 
 func TestPlanRecount(t *testing.T) {
 	signed := fsm.Window{Producer: "bp", First: 120, Due: 10, Signed: 10, Slots: "..ssssssssss"}
@@ -13,9 +16,13 @@ func TestPlanRecount(t *testing.T) {
 	for name, tc := range map[string]struct {
 		lib                  chain.Slot
 		forgot, final, holds bool
+		owner                string
 		want                 fsm.Command
 	}{
-		"irreversible":              {lib: 131, want: fsm.SettleWindow{Window: missed}},
+		"irreversible": {lib: 131, want: fsm.SettleWindow{Window: missed}},
+		"another producer's": {lib: 131, owner: "x", want: fsm.SettleWindow{
+			Window: fsm.Window{Producer: "bp", First: 120, Slots: "............"},
+		}},
 		"still reversible":          {lib: 130},
 		"the node does not know it": {lib: 131, forgot: true},
 		"final already":             {lib: 131, final: true},
@@ -28,7 +35,7 @@ func TestPlanRecount(t *testing.T) {
 			s.Round.Final = []chain.Slot{120}
 		}
 		blocks := func(_, _ chain.Slot) (int, bool) { return 0, !tc.forgot }
-		local := localChain{head: 132, final: tc.lib, cached: blocks, signed: blocks}
+		local := localChain{head: 132, final: tc.lib, owner: ownedBy(cmp.Or(tc.owner, "bp")), cached: blocks, signed: blocks}
 		if got := planRecount(s, local, tc.holds); got != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -65,7 +72,7 @@ func TestAWindowOfARemovedProducerIsNotRecounted(t *testing.T) {
 		{Producer: "bp", First: 132, Due: 12, Signed: 12, Slots: "ssssssssssss"},
 	}
 	noBlocks := func(_, _ chain.Slot) (int, bool) { return 0, true }
-	local := localChain{head: 200, final: 200, cached: noBlocks, signed: noBlocks}
+	local := localChain{head: 200, final: 200, owner: ownedBy("bp"), cached: noBlocks, signed: noBlocks}
 	want := fsm.Window{Producer: "bp", First: 132, Due: 12, Missed: 12, Slots: "mmmmmmmmmmmm"}
 	if got := planRecount(s, local, true); got != (fsm.SettleWindow{Window: want}) {
 		t.Errorf("irreversible: got %+v, want %+v", got, want)

@@ -48,13 +48,14 @@ const (
 type note struct {
 	fsm.Explanation
 	first, last chain.Slot
+	mergedAt    int64 // when its line was written, in Unix ms, if that covers several times and the time between them
 }
 
 // Notes lists what is known to have kept the cluster from producing, and when.
 type Notes []note
 
 func (n *Notes) add(cause fsm.OutageCause, first, last chain.Slot, detail string, members ...string) {
-	*n = append(*n, note{fsm.Explanation{Cause: cause, Detail: detail, Members: members}, first, last})
+	*n = append(*n, note{fsm.Explanation{Cause: cause, Detail: detail, Members: members}, first, last, 0})
 }
 
 var causeOfRelease = map[fsm.ReleaseCause]fsm.OutageCause{
@@ -68,6 +69,7 @@ func ReadNotes(s *fsm.State, peers map[string]health.Peer, now time.Time) (notes
 	for _, e := range s.History {
 		first := chain.SlotAt(cmp.Or(e.Since, e.At))
 		last := cmp.Or(chain.SlotAt(e.Until), noEnd)
+		before := len(notes)
 		switch e.Kind {
 		case "lease.released":
 			released[e.Details().Epoch] = e
@@ -76,16 +78,21 @@ func ReadNotes(s *fsm.State, peers map[string]health.Peer, now time.Time) (notes
 		case "lease.transferred": // the holder stops signing about a second earlier
 			notes.add(fsm.OutageHandoff, max(first-2, first.WindowFirst()), first+countDelaySlots, "", e.Subject)
 		case fsm.ProductionWithheld:
-			notes.add(fsm.OutagePaused, first-2, last, e.Details().Reason)
+			notes.add(fsm.OutagePaused, first-2, chain.SlotAt(WithheldUntil(s, e, now.UnixMilli())), e.Details().Reason)
 		case fsm.ChainLost: // nobody has built on the window before the first empty one
-			notes.add(fsm.OutageChainLost, first-chain.WindowSlots, last, e.Details().Reason)
+			if reason := e.Details().Reason; reason != reasonOthersDown {
+				notes.add(fsm.OutageChainLost, first-chain.WindowSlots, last, reason)
+			}
 		case fsm.QuorumLost: // a dead holder's lease lasts a little longer
 			cause, down := explainQuorumLoss(s, e)
 			notes.add(cause, first-fsm.MaxLease, last, "", down...)
 		}
+		if e.Times > 1 && len(notes) > before {
+			notes[before].mergedAt = e.At
+		}
 	}
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
-		notes.addVacancy(s, l, released[l.Epoch], granted[l.Epoch+1], slotAt(now))
+		notes.addVacancy(s, l, chain.SlotAt(granted[l.Epoch].At), released[l.Epoch], granted[l.Epoch+1], slotAt(now))
 	}
 	if s.Yielded != nil {
 		notes.add(fsm.OutageYielded, s.Yielded.From, noEnd, "")
@@ -94,6 +101,23 @@ func ReadNotes(s *fsm.State, peers map[string]health.Peer, now time.Time) (notes
 		notes.addRefusal(id, peers[id].Report.Signing.Refusal)
 	}
 	return notes
+}
+
+// WithheldUntil returns the end of a line about withheld production, in Unix ms. Only its member ends such a line, which
+// a dead one cannot do. So it also ends when another member gets the lease.
+func WithheldUntil(s *fsm.State, withheld fsm.Event, now int64) int64 {
+	until := cmp.Or(withheld.Until, now)
+	since := withheld.Since
+	if withheld.Times > 1 { // the lease may have moved in between
+		since = withheld.At
+	}
+	for _, e := range s.History {
+		movesLease := e.Kind == "lease.granted" || e.Kind == "lease.transferred"
+		if movesLease && e.At > since && e.Subject != withheld.Subject {
+			return min(until, e.At)
+		}
+	}
+	return until
 }
 
 // addRefusal notes a gate's last refusal for the whole of its window, in which there may have been others.
@@ -129,8 +153,9 @@ func explainQuorumLoss(s *fsm.State, loss fsm.Event) (cause fsm.OutageCause, dow
 	return fsm.OutageMembersDown, down
 }
 
-// addVacancy notes the slots between a lease and the next. release and grant are their lines, or zero.
-func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, release, grant fsm.Event, now chain.Slot) {
+// addVacancy notes the slots between a lease and the next. release and grant are their lines, or zero. began is when
+// the lease itself was granted, or 0.
+func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, began chain.Slot, release, grant fsm.Event, now chain.Slot) {
 	end := chain.SlotAt(grant.At)
 	if l.Epoch == s.Lease.Epoch && vacant(s, now) {
 		end = now
@@ -140,8 +165,9 @@ func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, release, grant fsm.Event, 
 	}
 	first := min(l.Last+1, cmp.Or(chain.SlotAt(release.At), noEnd)) // a release keeps a slot that may have been signed
 	if !l.Released {                                                // the holder may have died early in its range
-		first -= min(first, chain.Slot(s.Cluster.Slots))
+		first -= min(first, fsm.MaxLease)
 	}
+	first = max(first, began)
 	last := end + countDelaySlots
 	reason := cmp.Or(release.Details().Reason, grant.Details().Reason)
 	switch cause, known := causeOfRelease[l.Cause]; {
@@ -162,7 +188,7 @@ func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, release, grant fsm.Event, 
 // causeOrder that held in the first damaged window, or else the first that held at all. A stored cause competes too,
 // because its note may be gone or known to another member only.
 func (n Notes) Explain(s *fsm.State, o fsm.Outage) fsm.Explanation {
-	held := slices.DeleteFunc(slices.Clone(n), func(n note) bool { return n.first > o.Last || n.last < o.First })
+	held := slices.DeleteFunc(slices.Clone(n), func(n note) bool { return !n.concerns(s, o) })
 	stored := note{Explanation: o.Explanation}
 	if IsLasting(o.Cause) {
 		held = append(held, stored) // a new note may know more
@@ -187,6 +213,15 @@ func (n Notes) Explain(s *fsm.State, o fsm.Outage) fsm.Explanation {
 	})
 	root.Also = append([]fsm.OutageCause(nil), also[:min(len(also), fsm.MaxConsequences)]...)
 	return root
+}
+
+// concerns reports whether a note held while an outage's slots were missed. Both may span quiet times.
+func (n note) concerns(s *fsm.State, o fsm.Outage) bool {
+	first := max(n.first, o.First)
+	last := min(n.last, o.Last)
+	hasMiss := func(w fsm.Window) bool { return w.Missed > 0 && w.First <= last && first <= w.First.WindowLast() }
+	wasExplainedBefore := o.Cause != "" && o.At < n.mergedAt
+	return first <= last && !wasExplainedBefore && (o.Repeats == 0 || slices.ContainsFunc(s.Round.Windows, hasMiss))
 }
 
 // canExplain reports whether a cause can have cost as many slots as an outage has.

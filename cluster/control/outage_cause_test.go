@@ -103,6 +103,25 @@ func TestTheCauseOfAnOutage(t *testing.T) {
 				s.line(fsm.QuorumLost, "", 3640, 3660, fsm.Details{})
 				s.restarted(3650, "a", "b", "c")
 			}},
+		"the paused holder died long ago": {windows: "ssssssssssmm", want: "minor [] []", tell: func(s story) {
+			s.History = []fsm.Event{{Kind: fsm.ProductionWithheld, Subject: "a", Since: chain.Slot(2990).UnixMilli()}}
+			s.moves(3000, "", "b", 3002)
+		}},
+		"others are down, but our holder failed": {windows: "sssssmssssss", want: "failover [a b] [] not heard",
+			tell: func(s story) {
+				s.line(fsm.ChainLost, "", 3000, 3700, fsm.Details{Reason: reasonOthersDown})
+				s.moves(3605, "", "b", 3606)
+			}},
+		"a handoff between two runs": {windows: "sssssmssssss ssssssssssss sssssmssssss", want: "unknown [] []",
+			tell: func(s story) {
+				s.line("lease.transferred", "b", 3640, 0, fsm.Details{})
+				s.Round.Outages = fsm.Outages{{First: 3605, Last: 3677, Missed: 2, Repeats: 1}}
+			}},
+		"between two losses of the chain": {windows: "sssssmssssss", stored: fsm.OutageFailover, want: "failover [] []",
+			tell: func(s story) {
+				s.line(fsm.ChainLost, "", 3000, 3700, noPeers)
+				s.History[0].Times = 2
+			}},
 		"the note is gone": {windows: empty, stored: fsm.OutageSigner, want: "signer [] []"},
 		"a yield": {windows: empty, want: "yielded [] []",
 			tell: func(s story) { s.Yielded = &fsm.Yielded{From: 3000} }},

@@ -100,7 +100,7 @@ func (w *wish) start(cause string, since time.Time) notification {
 func (t *tracker) begin(w *wish, now time.Time) []notification {
 	switch atFailover := t.followsFailover(w.trackedAlert); {
 	case atFailover && w.isOneOff() && alert.Of(w.Alert.Code).Routine: // the failover's message covers the missed slots
-		t.log.put(w.key, w.start("", now).entry, now)
+		t.log.putUnsent(w.key, w.start("", now).entry, now)
 	case w.isHeld:
 		w.Owed = atFailover && w.Alert.Code == wire.AlertMemberDown // the return of a failed holder is news
 		w.dueSince = time.Time{}
@@ -137,7 +137,7 @@ func (t *tracker) end(w *wish, in input) (list []notification) {
 		w.Owed = false
 		return nil
 	case w.isOneOff() && w.isSent:
-		t.log.put(w.key, entry{}, in.now)
+		t.log.putUnsent(w.key, entry{}, in.now)
 	case w.isOneOff():
 		list[0].entry = entry{}
 	default:

@@ -60,6 +60,14 @@ func (l sentLog) put(key string, e entry, now time.Time) {
 	l[key] = e
 }
 
+// putUnsent changes an entry although the receiver gets no message. It must not replace a message that another member
+// has sent without our knowledge, so it is ordered directly after the entry that we know.
+func (l sentLog) putUnsent(key string, e entry, now time.Time) {
+	e.At = l[key].At + 1
+	e.Time = now
+	l[key] = e
+}
+
 // merge copies the newer entries from another log. If this member's last send may have arrived after such an entry, the
 // receiver's state is unknown.
 func (l sentLog) merge(other sentLog, now time.Time) {

@@ -112,7 +112,10 @@ func (w *world) yieldToOutsider(st step, _ *member) (func() error, error) {
 		start := time.UnixMilli((state.Yielded.From - 1).UnixMilli())
 		w.later(time.Until(start), func() error { return node.Resume(context.Background()) })
 	}
-	return func() error { return errors.Join(node.Pause(context.Background()), w.takeBack()) }, nil
+	return func() error {
+		w.later(time.Second, w.takeBack) // an operator is slower than the node's last block
+		return node.Pause(context.Background())
+	}, nil
 }
 
 // takeBack ends a yield like an operator, who first waits for the other faults to end.

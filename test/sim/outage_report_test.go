@@ -36,7 +36,7 @@ func (r *outageRun) readReport(w *world, first chain.Slot) error {
 	isUnexplained := func(o fsm.Outage) bool { return o.Cause == "" }
 	for start := time.Now(); time.Since(start) < timeToCount; {
 		state := w.newest()
-		isFillable := func(g fsm.UncountedSlots) bool { return g.Last > state.ScheduleSince() }
+		isFillable := func(g fsm.UncountedSlots) bool { return g.Last > state.SameScheduleSince() }
 		if !slices.ContainsFunc(state.Round.Gaps, isFillable) && !slices.ContainsFunc(state.Round.Outages, isUnexplained) {
 			break
 		}
@@ -122,14 +122,14 @@ func (r *outageRun) checkRecords() error {
 	return nil
 }
 
-// causesOfFault lists the causes that name each kind of fault. The first is that of a fault which lasts.
+// causesOfFault lists the causes that name each kind of fault. A failover names only a short one.
 var causesOfFault = map[string][]fsm.OutageCause{
 	"all-skip":    {fsm.OutageDeclined, fsm.OutageFailover},
 	"all-decline": {fsm.OutageDeclined, fsm.OutageFailover},
 	"halt":        {fsm.OutageChainLost, fsm.OutageDeclined, fsm.OutageFailover},
 	"all-signers": {fsm.OutageSigner, fsm.OutageFailover},
 	"all-nodes":   {fsm.OutageNoMember, fsm.OutageFailover},
-	"hosts-off":   {fsm.OutageMembersDown},
+	"hosts-off":   {fsm.OutageMembersDown, fsm.OutageFailover},
 	"yield":       {fsm.OutageYielded},
 	"kill":        {fsm.OutageFailover},
 	"kill-node":   {fsm.OutageFailover},

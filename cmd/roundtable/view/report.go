@@ -21,7 +21,8 @@ func SlotReport(w *term.Printer, r wire.SlotReport) {
 	w.Para("", "period    ", period)
 	w.Para("", "due       ", withCommas(r.Due))
 	if r.Percent != nil {
-		w.Para("", "signed    ", fmt.Sprintf("%s (%s %%)", withCommas(r.Signed), strconv.FormatFloat(*r.Percent, 'f', -1, 64)))
+		percent := strconv.FormatFloat(*r.Percent, 'f', -1, 64)
+		w.Para("", "signed    ", fmt.Sprintf("%s (%s %%)", withCommas(r.Signed), percent))
 		missed := withCommas(r.Missed)
 		if r.Minor > 0 {
 			missed += ", of which " + withCommas(r.Minor) + " minor"
@@ -54,7 +55,7 @@ func reportNotes(r wire.SlotReport) (notes []string) {
 		notes = append(notes, UncountedText(u))
 	}
 	if r.MissedWithoutRecord {
-		notes = append(notes, "some slots were missed before the cluster kept outage records; see roundtable history --incidents")
+		notes = append(notes, "some slots were missed before the cluster kept outage records; see history --incidents")
 	}
 	if n := len(r.Outages); n > 0 {
 		if r.Outages[0].Since < r.From || r.Outages[n-1].Until > r.To+"T24" {
