@@ -41,7 +41,7 @@ const (
 	OutageNoMember    OutageCause = "no_member"    // the holder failed, and nobody could take over
 	OutageFailover    OutageCause = "failover"     // the holder failed, and the lease was granted again at once
 	OutageHandoff     OutageCause = "handoff"
-	OutageRefused     OutageCause = "refused" // the holder's gate refused to sign
+	OutageRefused     OutageCause = "refused" // the holder's gate or nodeos refused a few slots
 	OutageMinor       OutageCause = "minor"   // a few slots at a change of producers, without a known fault of ours
 	OutageDropped     OutageCause = "dropped" // we signed, but the chain did not keep the block
 	OutageUnknown     OutageCause = "unknown"
@@ -126,7 +126,7 @@ func (o Outage) joined(later Outage, producers int) Outage {
 	if !o.Reaches(later.First, producers) {
 		o.Repeats++
 	}
-	if later.First <= o.First { // otherwise the outage has a new beginning, whose cause must be found
+	if o.Cause == "" && o.Missed <= chain.WindowSlots { // more than a window is a new beginning, with its own cause
 		o.Explanation = later.Explanation
 	}
 	o.First = min(o.First, later.First)

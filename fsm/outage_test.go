@@ -26,8 +26,8 @@ func amongThree(t testing.TB) *State {
 	return must(t, leased(t), PutRound{Version: 1, Schedule: []string{"alice", "x", "y"}})
 }
 
-// settled counts a window for the first and the last time.
-func settled(t *testing.T, s *State, w Window) *State {
+// countTwice counts a window for the first and the last time.
+func countTwice(t *testing.T, s *State, w Window) *State {
 	return must(t, s, PutWindow{w}, SettleWindow{w})
 }
 
@@ -64,7 +64,7 @@ func TestRecordsFollowRecounts(t *testing.T) {
 	s := must(t, amongThree(t), PutWindow{aliceIn(0, allSigned)}, PutWindow{aliceIn(1, allMissed)})
 	stale := explainLast(s, OutageUnknown)
 	s = must(t, s, explainLast(s, OutagePaused), SettleWindow{aliceIn(0, "ssssssmmmmmm")})
-	wantOutages(t, s, "6-47 18 x1 ") // a new beginning may have another cause
+	wantOutages(t, s, "6-47 18 x1 paused")
 	refuses(t, s, stale, explainLast(s, ""))
 
 	s = must(t, s, explainLast(s, OutageChainLost), SettleWindow{aliceIn(1, allSigned)})
@@ -72,8 +72,15 @@ func TestRecordsFollowRecounts(t *testing.T) {
 	wantOutages(t, must(t, s, SettleWindow{aliceIn(0, allSigned)}))
 }
 
+func TestAFilledGapIsExplainedAnew(t *testing.T) {
+	gap := UncountedSlots{3600, 3671}
+	s := must(t, amongThree(t), NoteGap{gap}, PutWindow{aliceIn(2, allMissed)})
+	s = must(t, s, explainLast(s, OutageChainLost), FillGap{Gap: gap, Outages: Outages{{First: 3600, Last: 3647, Missed: 24}}})
+	wantOutages(t, s, "0-83 36 x1 ")
+}
+
 func TestAMinorLossIsOnlyCounted(t *testing.T) {
-	s := settled(t, amongThree(t), aliceIn(0, "ssssssssssmm"))
+	s := countTwice(t, amongThree(t), aliceIn(0, "ssssssssssmm"))
 	s = must(t, s, explainLast(s, OutageMinor))
 	for round := range maxWindows {
 		if days := s.Round.Totals(); days[0].Minor != 2 || len(s.Round.Outages) != 1 {
@@ -87,13 +94,13 @@ func TestAMinorLossIsOnlyCounted(t *testing.T) {
 }
 
 func TestTheSmallestOldRecordMakesRoom(t *testing.T) {
-	s := settled(t, must(t, amongThree(t), PutWindow{aliceIn(0, allMissed)}), aliceIn(2, "sssmmsssssss"))
+	s := countTwice(t, must(t, amongThree(t), PutWindow{aliceIn(0, allMissed)}), aliceIn(2, "sssmmsssssss"))
 	for i := range maxOutageRecords - 1 {
 		slots := "sssmmmssssss"
 		if i >= maxOutageRecords-newestOutageRecords {
 			slots = "sssmssssssss"
 		}
-		s = settled(t, s, aliceIn(4+2*i, slots))
+		s = countTwice(t, s, aliceIn(4+2*i, slots))
 	}
 	list := s.Round.Outages
 	if minor := s.Round.Totals()[0].Minor; len(list) != maxOutageRecords || list[0].Missed != 12 || minor != 2 {

@@ -119,12 +119,14 @@ func (s *State) setGaps(gaps []UncountedSlots) {
 
 // uncountIfDoubtful handles a window that leaves Round.Windows, and so can no longer be corrected. A node that is cut off
 // signs window after window on a fork of its own. So a signed window that never became final turns into a gap, which is
-// counted again from the irreversible chain. later are the windows that stay.
+// counted again from the irreversible chain. Without other producers, a full window has no such rival. later are the
+// windows that stay.
 func (s *State) uncountIfDoubtful(w Window, later []Window) {
 	schedule := s.Round.Schedule
-	isDoubtful := w.Signed > 0 && w.Due == chain.WindowSlots && w.Slots != "" && !s.Round.IsFinal(w.First)
+	mayBeWrong := w.Signed > 0 && (w.Missed > 0 || !chain.Gapless(schedule, s.Cluster.Ours))
+	isDoubtful := mayBeWrong && w.Due == chain.WindowSlots && w.Slots != "" && !s.Round.IsFinal(w.First)
 	ours, scheduled := (w.First + chain.WindowSlots).Next(schedule, s.Cluster.Ours)
-	if isDoubtful && scheduled && !chain.Gapless(schedule, s.Cluster.Ours) && s.useVersion(OutagesSince) {
+	if isDoubtful && scheduled && s.useVersion(OutagesSince) {
 		s.addWindowToHour(Window{First: w.First, Slots: w.Slots}, w)
 		s.Round.Outages = s.Round.Outages.without(w, later)
 		s.addGap(UncountedSlots{w.First, min(ours, later[0].First) - 1})

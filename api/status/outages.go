@@ -31,7 +31,7 @@ var causeTexts = map[fsm.OutageCause]string{
 // causeText says a cause in one statement.
 func causeText(cause fsm.OutageCause, members []string) string {
 	text := cmp.Or(causeTexts[cause], string(cause))
-	names := cmp.Or(strings.Join(members, " and "), "some members")
+	names := strings.Replace(strings.Join(members, " and "), " and ", ", ", max(0, len(members)-2))
 	switch {
 	case cause == fsm.OutageFailover && len(members) == 2 && members[0] == members[1]:
 		return members[0] + " lost the lease and got it again"
@@ -43,8 +43,9 @@ func causeText(cause fsm.OutageCause, members []string) string {
 
 // consequenceTexts replaces the texts that name members, since a consequence is stored without them.
 var consequenceTexts = map[fsm.OutageCause]string{
-	fsm.OutageStopped: "the holder was stopped", fsm.OutageNoMember: "no member could take over",
-	fsm.OutageFailover: "a failover", fsm.OutageHandoff: "a handoff", fsm.OutageRefused: "a gate refused to sign",
+	fsm.OutageMembersDown: "too many members were down",
+	fsm.OutageStopped:     "the holder was stopped", fsm.OutageNoMember: "no member could take over",
+	fsm.OutageFailover: "a failover", fsm.OutageHandoff: "a handoff", fsm.OutageRefused: "the holder refused a slot",
 }
 
 // outageView returns the view of a record.

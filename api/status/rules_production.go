@@ -7,6 +7,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/production"
 	"roundtable/fsm"
 )
 
@@ -88,8 +89,8 @@ func (s *Snapshot) describeVoters(d *Draft) {
 	}
 }
 
-// addYielded reports that a node outside the cluster is producing. The alert becomes a warning if that node misses our
-// windows.
+// addYielded reports that a node outside the cluster is producing. The alert is no longer a note if that node misses
+// our windows.
 func (s *Snapshot) addYielded(alerts *Alerts) {
 	const advice = "; stop that node before you take production back"
 	y := s.State.Yielded
@@ -108,17 +109,24 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
 		timeText(from)).Since(from)
+	severity := wire.Warning
 	switch a := s.judge(); {
 	case a.Verdict == wire.VerdictOut && a.LastMissed >= y.From:
 		d.Detail(", and it has missed our slots since %s", timeText(max(a.Since, y.From).UnixMilli()))
-	// If every slot is ours, an idle outside node halts the chain, and no later block proves its misses.
-	case a.Unseen && s.gapless() && s.slot() > y.From+2*chain.WindowSlots:
+	case s.haltedAfterYield(a):
 		d.Detail(", and none of its recent blocks has arrived")
+		severity = wire.Critical
 	default:
 		d.optionalDetail(": ", y.Reason).Detail(advice)
 		return
 	}
-	d.Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
+	d.Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(severity)
+}
+
+// haltedAfterYield reports whether our running nodes get no blocks from the outside node. If every slot is ours, that
+// halts the chain, so no later block proves the misses.
+func (s *Snapshot) haltedAfterYield(a production.Answer) bool {
+	return s.State.Yielded != nil && a.Unseen && s.gapless() && control.BestHead(s.State, s.Peers) > 0
 }
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {

@@ -42,12 +42,11 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 
 // recentMisses sums up the last hour's windows.
 type recentMisses struct {
-	due, missed    int
-	atStart, atEnd int   // of the minor ones
-	since          int64 // when the first window with a miss began
-	isUrgent       bool
-	byCause        map[fsm.OutageCause]int
-	worst          fsm.Explanation // the latest one for the cause that cost the most
+	due, missed int
+	since       int64 // when the first window with a miss began
+	isUrgent    bool
+	byCause     map[fsm.OutageCause]int
+	worst       fsm.Explanation // the latest one for the cause that cost the most
 }
 
 func (s *Snapshot) recentMisses() recentMisses {
@@ -61,7 +60,7 @@ func (s *Snapshot) recentMisses() recentMisses {
 		}
 		r.due += w.Due
 		why := s.explanationOf(w, notes)
-		edges := "" // only a minor loss can be a neighbor's doing
+		edges := "" // only minor losses are normal in a series
 		if why.Cause == fsm.OutageMinor {
 			edges = w.Slots
 		}
@@ -69,9 +68,6 @@ func (s *Snapshot) recentMisses() recentMisses {
 		if w.Missed == 0 {
 			continue
 		}
-		start, end := health.LostAtEdges(edges)
-		r.atStart += start
-		r.atEnd += end
 		r.missed += w.Missed
 		r.since = cmp.Or(r.since, at)
 		isUnusual := control.IsOwnFault(why.Cause) || !series[w.Producer].Ordinary()
@@ -121,15 +117,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	}
 	d.SinceAbout(cmp.Or(r.since, answer.Since.UnixMilli()))
 	// Latency can cost slots without a leader change, which checkElections would not report.
-	if rtt := s.majorityRoundTrip(); r.isUrgent && r.atStart+r.atEnd < missed && s.tooSlowForRaft(rtt) {
+	if rtt := s.majorityRoundTrip(); r.isUrgent && r.byCause[fsm.OutageMinor] < missed && s.tooSlowForRaft(rtt) {
 		d.Detail("; the members may be too far apart: the round trip to a majority takes %d ms, raft.heartbeat is %s",
 			rtt.Milliseconds(), s.Heartbeat)
-	}
-	if r.atStart > 0 {
-		d.Detail("; %d at the start of a window, as happens when the previous producer is late", r.atStart)
-	}
-	if r.atEnd > 0 {
-		d.Detail("; %d at the end of a window, as happens when the next producer gets our blocks late", r.atEnd)
 	}
 	switch {
 	case answer.Verdict == wire.VerdictOut:

@@ -249,6 +249,10 @@ func (m *Manager) planExplanation(s *fsm.State) fsm.Command {
 		if m.fateOf(s, o.First) == fateSigned {
 			notes.add(fsm.OutageDropped, o.First, o.First, "")
 		}
+		r := m.node.View().Refused
+		if at := slotAt(r.At); r.Reason != "" && heldBy(s, m.id, m.incarnation, at) {
+			notes.add(fsm.OutageRefused, at-1, at+1, "nodeos says: "+r.Reason, m.id)
+		}
 		if found := notes.Explain(s, o); !reflect.DeepEqual(found, o.Explanation) {
 			return fsm.ExplainOutage{First: o.First, Index: o.Index, Explanation: found}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -94,10 +95,16 @@ func (r *outageRun) checkTotals() error {
 			got[d.Date] = total{d.Due, d.Signed}
 		}
 	}
-	if !maps.Equal(got, want) {
+	if !maps.Equal(got, want) && !r.missedANewSchedule() {
 		return fmt.Errorf("got the days %+v, want %+v", got, want)
 	}
 	return nil
+}
+
+// missedANewSchedule reports whether the schedule may have changed while the chain stood still. Nothing then shows
+// which of the empty windows were ours; a real chain cannot change its schedule without blocks.
+func (r *outageRun) missedANewSchedule() bool {
+	return r.ledger.hasNewSchedule && slices.ContainsFunc(r.faults, func(f injection) bool { return f.Kind == "halt" })
 }
 
 // checkRecords requires that each missed slot is in exactly one record, or minor.
@@ -107,6 +114,9 @@ func (r *outageRun) checkRecords() error {
 		if !d.signed {
 			missed = append(missed, d.slot)
 		}
+	}
+	if r.missedANewSchedule() {
+		return nil
 	}
 	for _, o := range r.report.Outages {
 		first, beginsWithMiss := slices.BinarySearch(missed, o.FirstSlot)
@@ -125,7 +135,7 @@ func (r *outageRun) checkRecords() error {
 // causesOfFault lists the causes that name each kind of fault. A failover names only a short one.
 var causesOfFault = map[string][]fsm.OutageCause{
 	"all-skip":    {fsm.OutageDeclined, fsm.OutageFailover},
-	"all-decline": {fsm.OutageDeclined, fsm.OutageFailover},
+	"all-decline": {fsm.OutageDeclined, fsm.OutageFailover, fsm.OutageRefused},
 	"halt":        {fsm.OutageChainLost, fsm.OutageDeclined, fsm.OutageFailover},
 	"all-signers": {fsm.OutageSigner, fsm.OutageFailover},
 	"all-nodes":   {fsm.OutageNoMember, fsm.OutageFailover},
@@ -140,8 +150,10 @@ var causesOfFault = map[string][]fsm.OutageCause{
 	"microforks":  {fsm.OutageDropped, fsm.OutageUnknown},
 }
 
-// checkCause requires that a single fault has one record at most, which names it. Only a fault between us and the other
-// producers may leave minor slots, for which status points to a neighbor.
+// silentFaults can cost a few slots without leaving a trace, so those may be minor or of unknown cause.
+var silentFaults = []string{"microforks", "chain-lost", "halt", "all-skip"}
+
+// checkCause requires that a single fault has one record at most, which names it.
 func (r *outageRun) checkCause() error {
 	if len(r.faults) != 1 {
 		return nil
@@ -151,7 +163,11 @@ func (r *outageRun) checkCause() error {
 	if time.Duration(fault.For) > timeToTell && stopsProduction(fault.step) {
 		allowed = slices.DeleteFunc(slices.Clone(allowed), func(c fsm.OutageCause) bool { return c == fsm.OutageFailover })
 	}
-	if r.report.Minor > 0 && fault.Kind != "microforks" && fault.Kind != "chain-lost" {
+	isSilent := slices.Contains(silentFaults, fault.Kind)
+	if isSilent && r.report.Missed <= health.ToleratedLoss {
+		allowed = append(slices.Clip(allowed), fsm.OutageUnknown)
+	}
+	if r.report.Minor > 0 && !isSilent {
 		return fmt.Errorf("got %d minor slots, want none", r.report.Minor)
 	}
 	if len(r.report.Outages) > 1 {
