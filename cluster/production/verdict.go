@@ -46,6 +46,9 @@ type Answer struct {
 // Judge returns the verdict on our accounts in the schedule. seen says whether a node follows the chain.
 func Judge(marks Marks, scheduled []string, seen bool, now chain.Slot) Answer {
 	all := Answer{Verdict: wire.VerdictIdle}
+	if len(scheduled) == 0 && !seen { // we may have been voted in since
+		all.Verdict = wire.VerdictUnknown
+	}
 	for i, account := range scheduled {
 		a := judgeAccount(marks, account, seen, now)
 		if slices.Index(worstFirst, a.Verdict) < slices.Index(worstFirst, all.Verdict) {

@@ -27,7 +27,7 @@ type ledger struct {
 	stretches []stretch
 	changes   []time.Time // an account began to miss or to sign, or a stretch or a schedule began
 
-	hasNewSchedule bool
+	newSchedules []time.Time
 }
 
 // streak counts an account's latest slots that were all signed, or all missed.
@@ -48,7 +48,9 @@ func (w *world) readLedger(first chain.Slot) (l ledger) {
 	version := uint32(0)
 	for slot := first; slot < currentSlot()-2; slot++ { // the newest blocks are on their way
 		if next := w.peers.scheduleVersion(slot); next != version {
-			l.hasNewSchedule = slot > first
+			if slot > first {
+				l.newSchedules = append(l.newSchedules, slotTime(slot))
+			}
 			version = next
 			streaks = scheduledStreaks(streaks, w.peers.accounts, w.peers.scheduleAt(slot))
 			l.changes = append(l.changes, slotTime(slot))

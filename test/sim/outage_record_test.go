@@ -134,6 +134,12 @@ func (r *outageRun) String() string {
 	for _, m := range r.messages {
 		add(m.at, "%s sends %q%s", m.Teller, m.Production, m.describeEvents())
 	}
+	for _, w := range r.report.round.Windows {
+		add(slotTime(w.First), "counted: %s %s", w.Producer, w.Slots)
+	}
+	for _, g := range r.report.round.Gaps {
+		add(slotTime(g.First), "not counted until %s", clockTime(slotTime(g.Last+1)))
+	}
 	slices.Sort(lines)
 	for _, e := range slices.Backward(r.report.incidents) {
 		lines = append(lines, fmt.Sprintf("incident from %s to %s: %s", e.Since, e.Until, e.Text))

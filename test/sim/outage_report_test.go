@@ -21,6 +21,7 @@ type finalReport struct {
 	wire.SlotReport
 	countedUntil chain.Slot // the end of the newest window that it shows
 	incidents    []wire.Event
+	round        fsm.Round // only for the timeline of a failure
 }
 
 func (o *monitor) getJSON(path string, into any) error {
@@ -53,6 +54,7 @@ func (r *outageRun) readReport(w *world, first chain.Slot) error {
 			m.monitor.getJSON("/cluster/history?incidents=true", &r.report.incidents))
 		if after, _ := m.cluster.View(); err != nil || after == before { // a count may be committed in the same instant
 			r.report.countedUntil = before.Round.Windows[len(before.Round.Windows)-1].First.WindowLast()
+			r.report.round = before.Round
 			r.ledger = w.readLedger(first)
 			return err
 		}
@@ -71,7 +73,7 @@ func (r *outageRun) countedSlots() []dueSlot {
 
 // checkTotals requires the ledger's totals for each day. Only a new schedule excuses slots that were not counted.
 func (r *outageRun) checkTotals() error {
-	if len(r.report.Uncounted) > 0 && !r.ledger.hasNewSchedule {
+	if len(r.report.Uncounted) > 0 && len(r.ledger.newSchedules) == 0 {
 		return fmt.Errorf("got the uncounted times %v, want none", r.report.Uncounted)
 	}
 	counted := r.countedSlots()
@@ -101,10 +103,14 @@ func (r *outageRun) checkTotals() error {
 	return nil
 }
 
-// missedANewSchedule reports whether the schedule may have changed while the chain stood still. Nothing then shows
-// which of the empty windows were ours; a real chain cannot change its schedule without blocks.
+// missedANewSchedule reports whether the schedule changed while no node of ours saw the chain. The windows of that time
+// are counted by the clock, under the old schedule.
 func (r *outageRun) missedANewSchedule() bool {
-	return r.ledger.hasNewSchedule && slices.ContainsFunc(r.faults, func(f injection) bool { return f.Kind == "halt" })
+	seesChain := func(m memberSample) bool { return !m.cutOff }
+	return slices.ContainsFunc(r.samples, func(s sample) bool {
+		isNear := func(change time.Time) bool { return change.Sub(s.at).Abs() <= sampleInterval }
+		return len(s.members) > 0 && !slices.ContainsFunc(s.members, seesChain) && slices.ContainsFunc(r.ledger.newSchedules, isNear)
+	})
 }
 
 // checkRecords requires that each missed slot is in exactly one record, or minor.

@@ -21,12 +21,11 @@ func (w *Watcher) judge(v *node.View, now time.Time) production.Answer {
 	scheduled := slices.DeleteFunc(slices.Clone(w.cfg.Producers), func(name string) bool {
 		return !slices.Contains(c.Schedule, name)
 	})
-	seen := w.followsChain(v, now)
-	if len(c.Schedule) == 0 || (len(scheduled) == 0 && !seen) { // a stale head has a stale schedule
+	if len(c.Schedule) == 0 {
 		return production.Answer{Verdict: wire.VerdictUnknown}
 	}
 	slot := chain.SlotAt(now.UnixMilli())
-	return production.Judge(withLatest(w.counted.marks, c, slot), scheduled, seen, slot)
+	return production.Judge(withLatest(w.counted.marks, c, slot), scheduled, w.followsChain(v, now), slot)
 }
 
 // followsChain reports whether the newest block that has been read is recent.
