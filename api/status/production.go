@@ -49,7 +49,7 @@ func (s *Snapshot) productionText(a production.Answer) string {
 		return "Not producing for " + strings.Join(a.Out, ", ") + "."
 	case a.Verdict == wire.VerdictOut:
 		return "Not producing."
-	case s.State.Yielded != nil && !s.Held() && !s.haltedAfterYield(a):
+	case s.State.Yielded != nil && !s.Held() && !s.isUnseenByRunningNodes(a):
 		return "Not producing here."
 	case a.Verdict == wire.VerdictUnknown:
 		return productionUnknown

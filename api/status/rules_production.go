@@ -113,7 +113,8 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	switch a := s.judge(); {
 	case a.Verdict == wire.VerdictOut && a.LastMissed >= y.From:
 		d.Detail(", and it has missed our slots since %s", timeText(max(a.Since, y.From).UnixMilli()))
-	case s.haltedAfterYield(a):
+	// If every slot is ours, an idle outside node halts the chain, and no later block proves its misses.
+	case s.isUnseenByRunningNodes(a) && s.gapless():
 		d.Detail(", and none of its recent blocks has arrived")
 		severity = wire.Critical
 	default:
@@ -123,10 +124,10 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	d.Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(severity)
 }
 
-// haltedAfterYield reports whether our running nodes get no blocks from the outside node. If every slot is ours, that
-// halts the chain, so no later block proves the misses.
-func (s *Snapshot) haltedAfterYield(a production.Answer) bool {
-	return s.State.Yielded != nil && a.Unseen && s.gapless() && control.BestHead(s.State, s.Peers) > 0
+// isUnseenByRunningNodes reports whether nothing shows what became of our latest slots, although a node runs. During a
+// yield, our nodes may be down on purpose.
+func (s *Snapshot) isUnseenByRunningNodes(a production.Answer) bool {
+	return a.Unseen && control.BestHead(s.State, s.Peers) > 0
 }
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {

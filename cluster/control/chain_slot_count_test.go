@@ -57,7 +57,7 @@ func TestPlanGap(t *testing.T) {
 		"the node has few blocks": {now: 400, remembered: 245, want: fsm.UncountedSlots{First: 120, Last: 251}},
 	} {
 		signed := func(first, _ chain.Slot) (int, bool) { return 0, first >= tc.remembered }
-		if _, got := planWindow(s, tc.now, owner, signed); got != tc.want {
+		if _, got := planWindow(s, tc.now, owner, signed, false); got != tc.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -397,7 +397,7 @@ func TestPlanWindow(t *testing.T) {
 		}
 		m := &Manager{}
 		m.seenBlocks.recordSchedule(NodeView{Schedule: []string{"bp"}})
-		if got, _ := planWindow(s, c.now, m.dueOwner(s), c.signed); (got.Due > 0) != c.ok || got != c.want {
+		if got, _ := planWindow(s, c.now, m.dueOwner(s), c.signed, false); (got.Due > 0) != c.ok || got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}

@@ -28,7 +28,7 @@ func TestCountingSlotsDoesNotGrowWithUptime(t *testing.T) {
 				count++
 				return 0, true
 			}
-			planWindow(c.s, now, owner, signed)
+			planWindow(c.s, now, owner, signed, false)
 			node := NodeView{Schedule: c.s.Round.Schedule, Head: blockOf(130)}
 			planIsolation(c.s, node, owner, signed, now, health.Isolation{})
 			return count

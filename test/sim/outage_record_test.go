@@ -38,6 +38,7 @@ type sample struct {
 type memberSample struct {
 	Production wire.Production `json:"production"`
 	Alerts     []wire.Alert    `json:"alerts"`
+	Standing   string          `json:"standing"`
 
 	id      string
 	uptime  time.Duration

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"roundtable/api/alert"
@@ -63,7 +64,7 @@ var gaugeValues = map[string]string{
 // checkShown requires the ledger's verdict in each member's overview and gauge.
 func (r *outageRun) checkShown(s sample) error {
 	want := r.ledger.verdictAt(s.at)
-	for _, m := range s.startedMembers() {
+	for _, m := range r.settledMembers(s) {
 		got := m.Production.Verdict
 		mayErr := got == wire.VerdictUnknown || want == wire.VerdictIdle // only the chain tells of a new schedule
 		if got != want && (!mayErr || !r.wasCutOff(m.id, s.at)) {
@@ -87,7 +88,8 @@ func (r *outageRun) checkTold(s sample) error {
 		return fmt.Errorf("got no message, want one with the verdict %q", want)
 	}
 	last := sent[len(sent)-1]
-	if last.verdict() == want || (last.verdict() == wire.VerdictUnknown && r.wasCutOff(last.Teller, s.at)) {
+	claimsNothing := last.verdict() == wire.VerdictUnknown || strings.HasPrefix(last.Production, "Not producing here")
+	if last.verdict() == want || (claimsNothing && r.wasCutOff(last.Teller, s.at)) {
 		return nil
 	}
 	return fmt.Errorf("the last message says %q, want the verdict %q", last.Production, want)
@@ -95,7 +97,7 @@ func (r *outageRun) checkTold(s sample) error {
 
 // checkPaged requires a critical alert on each member, and an open one at the receiver. A pager skips consequences.
 func (r *outageRun) checkPaged(s sample) error {
-	for _, m := range s.startedMembers() {
+	for _, m := range r.settledMembers(s) {
 		if len(m.criticalCodes()) == 0 {
 			return fmt.Errorf("%s shows no critical alert", m.id)
 		}
@@ -112,7 +114,7 @@ func (r *outageRun) checkNoClaim(s sample) error {
 	if r.wasThreatened(s.at) {
 		return nil
 	}
-	for _, m := range s.startedMembers() {
+	for _, m := range r.settledMembers(s) {
 		if slices.ContainsFunc(m.criticalCodes(), isAboutProduction) && !r.wasCutOff(m.id, s.at) {
 			return fmt.Errorf("%s shows the critical alerts %v", m.id, m.criticalCodes())
 		}
@@ -228,8 +230,12 @@ func (r *outageRun) sampleAt(at time.Time) sample {
 	return r.samples[0]
 }
 
-func (s sample) startedMembers() []memberSample {
-	return slices.DeleteFunc(slices.Clone(s.members), func(m memberSample) bool { return m.uptime < timeToStart })
+// settledMembers leaves out the members that have just started, or just found the others again.
+func (r *outageRun) settledMembers(s sample) []memberSample {
+	hasJustEnded := func(f injection) bool { return !s.at.Before(f.until) && s.at.Sub(f.until) < timeToStart }
+	return slices.DeleteFunc(slices.Clone(s.members), func(m memberSample) bool {
+		return m.uptime < timeToStart || (m.Standing == wire.StandingCatchingUp && slices.ContainsFunc(r.faults, hasJustEnded))
+	})
 }
 
 // hasSender reports whether a member has run for long enough to have sent what is due.
