@@ -45,7 +45,7 @@ func causeText(cause fsm.OutageCause, members []string) string {
 var consequenceTexts = map[fsm.OutageCause]string{
 	fsm.OutageMembersDown: "too many members were down",
 	fsm.OutageStopped:     "the holder was stopped", fsm.OutageNoMember: "no member could take over",
-	fsm.OutageFailover: "a failover", fsm.OutageHandoff: "a handoff", fsm.OutageRefused: "the holder refused a slot",
+	fsm.OutageFailover: "a failover", fsm.OutageHandoff: "a handoff",
 }
 
 // outageView returns the view of a record.

@@ -19,6 +19,9 @@ const (
 // reasonOthersDown is the one reason that keeps none of our blocks from the chain.
 const reasonOthersDown = "outside APIs have the same blocks, so other producers are down"
 
+// peerTimeout is longer than nodeos takes to drop a silent peer. A reason that appears later may be due to the repair.
+const peerTimeout = 45 * time.Second
+
 // ChainLoss describes a cluster whose nodes all lack recent blocks from over a third of the producers.
 type ChainLoss struct {
 	health.Isolation        // that of the node which had the chain last
@@ -101,7 +104,8 @@ func (c *chainLossLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if loss, lost := LostChain(s, c.cluster.Peers()); lost {
 		current.why = loss.Reason
 		current.since = timeOf(max(loss.Since, loss.nodesSince))
-		current.knowsBetter = isVague(known) && !isVague(loss.Reason)
+		isNew := c.now().Sub(time.UnixMilli(last.At)) < peerTimeout
+		current.knowsBetter = isNew && isVague(known) && !isVague(loss.Reason)
 	}
 	if n, ok := current.plan(last, known, c.now()); ok {
 		return 0, Propose(ctx, c.cluster, n, "")

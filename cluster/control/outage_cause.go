@@ -185,8 +185,8 @@ func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, began chain.Slot, release,
 }
 
 // Explain returns the root cause of an outage, and what else held meanwhile. The root is the first lasting cause in
-// causeOrder that held in the first damaged window, or else the first that held at all. A stored cause competes too,
-// because its note may be gone or known to another member only.
+// causeOrder that held up to the first whole window that was missed, or else the first that held at all. A stored
+// cause competes too, because its note may be gone or known to another member only.
 func (n Notes) Explain(s *fsm.State, o fsm.Outage) fsm.Explanation {
 	held := slices.DeleteFunc(slices.Clone(n), func(n note) bool { return !n.concerns(s, o) })
 	stored := note{Explanation: o.Explanation}
@@ -202,14 +202,19 @@ func (n Notes) Explain(s *fsm.State, o fsm.Outage) fsm.Explanation {
 	held.add(fsm.OutageMinor, 0, 0, "")
 	held.add(fsm.OutageUnknown, 0, 0, "")
 	held = slices.DeleteFunc(held, func(n note) bool { return !canExplain(s, n.Cause, o) })
-	isEarly := func(n note) bool { return IsLasting(n.Cause) && n.first <= o.First.WindowLast() }
+	nextWindow := o.First.WindowFirst() + roundSlots(s.Round.Schedule)
+	isEarly := func(n note) bool {
+		isInNext := o.First > o.First.WindowFirst() && n.first <= nextWindow.WindowLast() && n.last >= nextWindow
+		return IsLasting(n.Cause) && (n.first <= o.First.WindowLast() || isInNext)
+	}
 	root := slices.MinFunc(held, func(a, b note) int {
 		return cmp.Or(CompareBool(isEarly(b), isEarly(a)), byCauseOrder(a.Cause, b.Cause))
 	}).Explanation
 
 	slices.SortFunc(also, byCauseOrder)
 	also = slices.DeleteFunc(slices.Compact(also), func(cause fsm.OutageCause) bool {
-		return cause == root.Cause || root.Cause == fsm.OutageMinor || cause == fsm.OutageMinor || cause == fsm.OutageUnknown
+		saysNothing := cause == fsm.OutageMinor || cause == fsm.OutageUnknown || cause == fsm.OutageRefused
+		return saysNothing || cause == root.Cause || root.Cause == fsm.OutageMinor
 	})
 	root.Also = append([]fsm.OutageCause(nil), also[:min(len(also), fsm.MaxConsequences)]...)
 	return root

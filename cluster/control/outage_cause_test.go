@@ -97,6 +97,11 @@ func TestTheCauseOfAnOutage(t *testing.T) {
 			s.moves(3599, fsm.ReleaseNoBlock, "b", 3604)
 			s.line(fsm.ChainLost, "", 3588, 3670, noPeers)
 		}},
+		"all decline at the end of a window": {windows: "sssssssssmmm " + empty, tell: func(s story) {
+			s.moves(3608, fsm.ReleaseFault, "b", 3611)
+			s.moves(3611, fsm.ReleaseNoBlock, "c", 3640)
+			s.line(fsm.ChainLost, "", 3612, 3670, noPeers)
+		}, want: "declined [] [chain_lost failover] its reason"},
 		"a restart during the repair": {windows: empty + " " + empty, want: "chain_lost [] [members_down] no peers",
 			tell: func(s story) {
 				s.line(fsm.ChainLost, "", 3590, 3640, noPeers)

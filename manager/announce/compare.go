@@ -50,7 +50,8 @@ func (t *tracker) compare(wishes []*wish, in input) (list []notification) {
 	}
 	list = append(list, t.unheardOutage(list, in)...)
 	inOutage := slices.ContainsFunc(wishes, func(w *wish) bool {
-		return w.isSent && w.severity != "" && w.isLocal(in.now) && isOutage(w.Alert)
+		goesOn := w.severity == wire.Critical || (w.severity != "" && alert.Of(w.Alert.Code).Outage)
+		return w.isSent && goesOn && w.isLocal(in.now) && isOutage(w.Alert)
 	})
 	list = append(list, t.dueHistory(inOutage, in.now)...)
 	if n, isDue := t.correction(wishes, in); isDue && !slices.ContainsFunc(list, t.oursToSend(in)) {

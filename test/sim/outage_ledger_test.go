@@ -27,7 +27,8 @@ type ledger struct {
 	stretches []stretch
 	changes   []time.Time // an account began to miss or to sign, or a stretch or a schedule began
 
-	newSchedules []time.Time
+	newSchedules      []time.Time
+	hasUnseenSchedule bool // one of them began in an empty slot, which a real chain cannot do
 }
 
 // streak counts an account's latest slots that were all signed, or all missed.
@@ -50,6 +51,7 @@ func (w *world) readLedger(first chain.Slot) (l ledger) {
 		if next := w.peers.scheduleVersion(slot); next != version {
 			if slot > first {
 				l.newSchedules = append(l.newSchedules, slotTime(slot))
+				l.hasUnseenSchedule = l.hasUnseenSchedule || !signed[slot]
 			}
 			version = next
 			streaks = scheduledStreaks(streaks, w.peers.accounts, w.peers.scheduleAt(slot))

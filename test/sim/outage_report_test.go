@@ -107,7 +107,7 @@ func (r *outageRun) checkTotals() error {
 // are counted by the clock, under the old schedule.
 func (r *outageRun) missedANewSchedule() bool {
 	seesChain := func(m memberSample) bool { return !m.cutOff }
-	return slices.ContainsFunc(r.samples, func(s sample) bool {
+	return r.ledger.hasUnseenSchedule || slices.ContainsFunc(r.samples, func(s sample) bool {
 		isNear := func(change time.Time) bool { return change.Sub(s.at).Abs() <= sampleInterval }
 		return len(s.members) > 0 && !slices.ContainsFunc(s.members, seesChain) && slices.ContainsFunc(r.ledger.newSchedules, isNear)
 	})

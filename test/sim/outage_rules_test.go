@@ -173,7 +173,7 @@ func (r *outageRun) checkOnlyRepeats() error {
 // none can.
 func (r *outageRun) checkNoFalsePage() error {
 	for _, m := range r.messages {
-		if r.ledger.hasOutageBy(m.at) {
+		if r.ledger.hasOutageBy(m.at) || r.missedANewSchedule() {
 			return nil
 		}
 		if m.verdict() == wire.VerdictOut {
