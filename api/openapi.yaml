@@ -1964,7 +1964,7 @@ components:
         first_slot: {type: integer, format: int64}
         last_slot: {type: integer, format: int64}
         missed: {type: integer}
-        times: {type: integer, description: The number of runs}
+        times: {type: integer, description: "How often it recurred within ten minutes, the first time included"}
         accounts: {type: array, items: {type: string}}
         cause: {type: string, description: "A code, such as `chain_lost`, `failover` or `unknown`"}
         members: {type: array, description: Those that the cause is about, items: {type: string}}

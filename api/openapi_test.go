@@ -105,7 +105,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		}
 		delete(shapes, name)
 		var have, always []string
-		for f := range reflect.TypeOf(shape).Fields() {
+		for _, f := range reflect.VisibleFields(reflect.TypeOf(shape)) {
 			field, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if field == "-" || field == "" {
 				continue

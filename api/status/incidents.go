@@ -42,7 +42,6 @@ type incident struct {
 	from, until int64 // the time in which it explains others, or is explained; Unix ms
 	isLasting   bool  // it explains whatever happens meanwhile, and not only what concerns its members
 	members     []string
-	returned    string // says when a lost member was back
 	outage      *wire.Outage
 	foldedInto  *incident
 }
@@ -80,14 +79,12 @@ func (i *incident) explains(effect *incident) bool {
 	return (isOfAHost && slices.Contains(i.members, effect.members[0])) || (i.isLasting && effect.Kind != fsm.MemberLost)
 }
 
-// add folds a line into the incident. A record has its consequences already, and takes the kind of the first line.
+// add folds a line into the incident. A record has the other consequences already, and takes the kind of the first line.
 func (i *incident) add(effect *incident) {
 	switch {
-	case effect.Kind == fsm.MemberLost:
-		i.Text += Prefixed("; "+effect.Subject+" was ", effect.returned)
 	case i.outage == nil:
 		i.Text += "; also: " + effect.Text
-	case strings.HasPrefix(effect.Kind, "alarm."):
+	case effect.Kind == fsm.MemberLost || effect.Kind == "alarm.finality":
 		i.outage.Also = append(i.outage.Also, effect.Text)
 	case i.By == "":
 		i.Kind = effect.Kind
@@ -155,8 +152,7 @@ func lineIncidents(state *fsm.State, now int64) (list []*incident) {
 		case fsm.MemberBack:
 			loss := lost[e.Subject]
 			if isIncident = loss == nil; !isIncident {
-				loss.returned = fsm.ShownText(e.Text)
-				loss.Text += "; " + loss.returned
+				loss.Text += "; " + fsm.ShownText(e.Text)
 				loss.Until = e.Until
 				delete(lost, e.Subject)
 			}

@@ -70,7 +70,7 @@ func TestIncidents(t *testing.T) {
 			f.heldUntil(59)
 			f.at(60, failover, missedAt(54, 3), missedAt(54, 4), lost) // the window is counted twice
 			f.explain()
-			f.wantIncidents("failover from a to b: not heard; 4 slots missed")
+			f.wantIncidents("failover from a to b: not heard; 4 slots missed [a: not heard]")
 			if e := Incidents(f.State, 0)[0]; e.Kind != "lease.granted" || e.Outage.Missed != 4 || e.Until == "" {
 				f.Errorf("got %+v, want the grant's kind, and the outage with its end", e)
 			}
@@ -103,7 +103,7 @@ func TestIncidents(t *testing.T) {
 		"failover stored by an older version": func(f *fixture) {
 			f.at(60, grant("b", "failover from a: not heard", fsm.Details{}), lost)
 			f.at(358, back)
-			f.wantIncidents("failover from a to b: not heard; a was heard again")
+			f.wantIncidents("failover from a to b: not heard; also: a: not heard; heard again")
 		},
 		"a slow holder is lost later": func(f *fixture) {
 			f.at(20, failover)
@@ -169,5 +169,5 @@ func TestRoutineOperationsEvictNoAlarmOrFailover(t *testing.T) {
 	if a := f.alert("alarm.doubled", ""); a.Severity != "critical" {
 		t.Errorf("%+v", a)
 	}
-	f.wantIncidents("alice: block 5", "failover from a to b: not heard; 4 slots missed; a was heard again")
+	f.wantIncidents("alice: block 5", "failover from a to b: not heard; 4 slots missed [a: not heard; heard again]")
 }

@@ -158,6 +158,17 @@ func TestTotals(t *testing.T) {
 	check(5, 60, total(120, 4), total(180, 5), total(240, 15))
 }
 
+func TestTheAlertHasTheSlotsThatWereCountedLater(t *testing.T) {
+	f := newFixture(t)
+	gap := fsm.UncountedSlots{First: slotNow, Last: slotNow + 119}
+	f.heldUntil(3600)
+	f.at(70, fsm.NoteGap{Gap: gap}, window(slotNow+120, 12),
+		fsm.FillGap{Gap: gap, Outages: fsm.Outages{{First: gap.First, Last: gap.Last, Missed: 120}}})
+	if got, want := f.alert(wire.AlertSlotsMissed, "").Summary, "132 of the last 144 slots were missed"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestGapIsShownUntilItIsFilled(t *testing.T) {
 	f, gap := newFixture(t), fsm.UncountedSlots{First: slotNow, Last: slotNow + 119}
 	f.State.History = nil

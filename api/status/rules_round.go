@@ -77,7 +77,27 @@ func (s *Snapshot) recentMisses() recentMisses {
 			r.worst = why
 		}
 	}
+	r.addEarlierSlots(s.State.Round)
 	return r
+}
+
+// addEarlierSlots adds the part of the latest outage that lies in no stored window: it was too long, or counted later.
+func (r *recentMisses) addEarlierSlots(round fsm.Round) {
+	n := len(round.Outages)
+	if n == 0 || round.Outages[n-1].Repeats > 0 || round.Outages[n-1].Last.UnixMilli() < r.since || r.missed == 0 {
+		return
+	}
+	o := round.Outages[n-1]
+	for _, w := range round.Windows {
+		if w.First.WindowLast() >= o.First {
+			o.Missed -= w.Missed
+		}
+	}
+	if o.Missed > 0 {
+		r.due += o.Missed
+		r.missed += o.Missed
+		r.byCause[o.Cause] += o.Missed
+	}
 }
 
 // explanationOf returns the cause of a window's misses. It looks for one itself if the window has no explained record,

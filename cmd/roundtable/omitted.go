@@ -28,7 +28,7 @@ var (
 	operationList = listKind{"operation", "", "roundtable history --kind operation may have their outcomes"}
 	leaseList     = listKind{"lease", "add --output json", ""}
 	windowList    = listKind{"window", "add --output json, or --hours for totals", ""}
-	hourList      = listKind{"hourly total", "add --since", "the cluster keeps 30 days; roundtable report has older days"}
+	hourList      = listKind{"hourly total", "add --since", "the cluster keeps 30 days; roundtable report keeps days for longer"}
 	runList       = listKind{"run", "", "the job's counts include them"}
 )
 

@@ -75,6 +75,7 @@ func (m *monitored) snapshot(self string) *status.Snapshot {
 	for id, h := range m.members {
 		s.State.Members[id] = fsm.Member{ID: id}
 		s.Peers[id] = health.Peer{Alive: id != m.dead, Seen: s.Now, Report: health.Report{
+			Node: "running", Head: chain.Block{Num: 1},
 			Fit: true, Heartbeat: h.Report(), Tells: m.receivers[id] != nil, Told: encodeReport(m.receivers[id]),
 		}}
 	}

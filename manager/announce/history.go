@@ -146,8 +146,15 @@ func quorumAlert(since string) wire.Alert {
 	return wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Text: "quorum lost", Since: since}
 }
 
-// dueHistory returns the pending history lines that are due. It holds back losses until an outage is over.
+// dueHistory returns the pending history lines that are due. It holds back losses until an outage is over. The
+// lease may circle meanwhile, so only the last failover is kept.
 func (t *tracker) dueHistory(outage bool, now time.Time) (list []notification) {
+	for _, last := range slices.Backward(t.pending) {
+		if outage && last.Event.Code == codeFailover {
+			t.pending = slices.DeleteFunc(t.pending, func(h *historyEvent) bool { return h.IsLoss && h.Line.before(last.Line) })
+			break
+		}
+	}
 	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
 	for _, h := range t.pending {
 		if h.IsLoss && outage {

@@ -34,7 +34,8 @@ func TestARemovedMemberSendsNothing(t *testing.T) {
 				s.State.Members["a"] = fsm.Member{ID: "a"}
 				s.State.Lease = fsm.Lease{Epoch: 1, Holder: "a", Last: chain.SlotAt(s.Now.UnixMilli()) + 4}
 				s.State.Round.Schedule = []string{"other"}
-				s.Peers = map[string]health.Peer{"a": {Alive: true, Seen: s.Now, Report: health.Report{Fit: true}}}
+				report := health.Report{Node: "running", Head: chain.Block{Num: 1}, Fit: true}
+				s.Peers = map[string]health.Peer{"a": {Alive: true, Seen: s.Now, Report: report}}
 				return s
 			}
 			var messages, heartbeats atomic.Int32

@@ -30,7 +30,7 @@ const reversibleLimit = "--max-reversible-blocks=60"
 
 // TestAnOutageOnSpringIsOnePageAndOneRecord needs Spring. With -v, it prints the messages and the report.
 func TestAnOutageOnSpringIsOnePageAndOneRecord(t *testing.T) {
-	t.Attr("ci", "real-alone")
+	t.Attr("ci", "real")
 	nodeos := realNodeos(t)
 	if version, _ := exec.CommandContext(t.Context(), nodeos, "--version").Output(); !strings.HasPrefix(string(version), "v1.") {
 		t.Skip("Leap has no finalizers")

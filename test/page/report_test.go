@@ -46,7 +46,7 @@ func TestReport(t *testing.T) {
 	b.awaitText("details-title", "December 2025")
 	b.awaitText("details-state", "99.973 % signed")
 	for _, want := range []string{
-		"238,612", "Not counted before 2025-12-03", "Not counted from Dec 20, 10:00:00 to Dec 20, 10:00:06.",
+		"238,612", "Not counted before Dec 3, 00:00:00, 2025.", "Not counted from Dec 20, 10:00:00 to Dec 20, 10:00:06.",
 		"Dec 14, 03:12:05", "8 min", "The cluster had lost the chain. Our nodes seem to have no peers but each other.",
 		"Also: nodeos did not produce.", "<b>not heard</b>",
 	} {

@@ -28,7 +28,7 @@ function monthLink(date, step) {
 
 function notesOf(r) {
   const notes = r.uncounted.map(u => u.until ? `Not counted from ${formatAt(u.since)} to ${formatAt(u.until)}.` : `Not counted since ${formatAt(u.since)}.`)
-  if (r.counted_since) notes.unshift(`Not counted before ${r.counted_since.slice(0, 10)}, ${r.counted_since.slice(11, 19)}.`)
+  if (r.counted_since) notes.unshift(`Not counted before ${formatAt(r.counted_since)}, ${r.counted_since.slice(0, 4)}.`)
   if (r.missed_without_record) notes.push('Some slots were missed before the cluster kept outage records.')
   if (r.outages.some(o => o.since < r.from || o.until > `${r.to}T24`)) notes.push('An outage reaches beyond the period, and is shown whole.')
   return notes.join(' ')
@@ -76,7 +76,7 @@ export function reportView(o, period) {
     state: r.due ? `${r.percent} % signed` : 'No slots counted',
     note: problemOf(feed) || links,
     sections: [
-      {title: 'Slots, by UTC', note: notesOf(r), facts},
+      {title: 'Slots (all times in UTC)', note: notesOf(r), facts},
       chartSection(r.days),
       {title: 'Outages', note: r.outages.length ? '' : 'None on record.', rows: r.outages.map(x => outageRow(x, r.producers))}
     ]

@@ -52,7 +52,11 @@ func reportNotes(r wire.SlotReport) (notes []string) {
 		notes = append(notes, "not counted before "+DateTime(r.CountedSince))
 	}
 	for _, u := range r.Uncounted {
-		notes = append(notes, UncountedText(u))
+		note := UncountedText(u)
+		if u.Until == "" {
+			note += "; roundtable status says why"
+		}
+		notes = append(notes, note)
 	}
 	if r.MissedWithoutRecord {
 		notes = append(notes, "some slots were missed before the cluster kept outage records; see history --incidents")
