@@ -136,7 +136,11 @@ func (w *world) start(id string) {
 	alerts := func() []wire.Alert {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return append(slices.Collect(maps.Values(w.alerts)), m.alerts...)
+		var list []wire.Alert
+		for _, key := range slices.Sorted(maps.Keys(w.alerts)) { // a message has the order of the list
+			list = append(list, w.alerts[key])
+		}
+		return append(list, m.alerts...)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

@@ -28,7 +28,10 @@ func (t *tracker) compare(wishes []*wish, in input) (list []notification) {
 	repeatAt, mustRepeat := t.repeatDue(wishes, in.now)
 	for _, w := range wishes {
 		e := t.log[w.key]
-		outlastsCause := e.Cause != "" && w.cause == "" && !w.isOneOff()
+		causeRings := slices.ContainsFunc(wishes, func(c *wish) bool { // a restarted member never saw it
+			return c.Alert.Code == e.Cause && c.isSent && c.severity == wire.Critical
+		})
+		outlastsCause := e.Cause != "" && w.cause == "" && !w.isOneOff() && !causeRings
 		switch {
 		case w.severity == "" && w.told() != "":
 			list = append(list, inTurn(t.end(w, in))...)

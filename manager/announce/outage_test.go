@@ -99,6 +99,27 @@ func TestAnotherMemberResolvesTheAlertOfADeadOne(t *testing.T) {
 	}
 }
 
+// A member that returns sees the missed slots, but never saw the lost quorum under which they were sent.
+func TestAMemberThatReturnsDoesNotPageForAConsequence(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.members["m1"].stop()
+		w.members["m2"].stop()
+		w.change(func() {
+			w.raise("no_leader", wire.Critical, "")
+			w.raise("slots_missed", wire.Critical, "")
+		}, time.Minute)
+		w.want("m3, begins no_leader, begins slots_missed")
+		w.change(func() { w.clear("no_leader", "") }, 0)
+		w.start("m1")
+		w.start("m2")
+		time.Sleep(40 * time.Second)
+		w.change(func() { w.clear("slots_missed", "") }, 5*time.Minute)
+		if got := strings.Join(w.drain(), "; "); strings.Contains(got, "begins") || strings.Count(got, "ended") != 2 {
+			t.Errorf("got %q, want only the two ends", got)
+		}
+	})
+}
+
 func TestAnAlertKeepsItsKeyWhenItNamesAnotherMember(t *testing.T) {
 	simulate(t, 3, func(_ *testing.T, w *world) {
 		for _, fullest := range []string{"m1", "m2", "m3", "m1"} {

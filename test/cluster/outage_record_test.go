@@ -61,12 +61,13 @@ func TestAnOutageOnSpringIsOnePageAndOneRecord(t *testing.T) {
 			time.Sleep(outageLength)
 			repair()
 			o.AwaitHealthy()
+			ended := time.Now().Add(18 * time.Second) // with our next window
 			o.awaitAllClear()
 			o.wantSilenceFor(allClearTime)
 			o.wantOnePageAndOneAllClear()
 
 			outages := slices.DeleteFunc(o.checkedReport().Outages, func(x wire.Outage) bool {
-				return x.LastSlot < chain.SlotAt(began.UnixMilli())
+				return x.LastSlot < chain.SlotAt(began.UnixMilli()) || x.FirstSlot > chain.SlotAt(ended.UnixMilli())
 			})
 			if len(outages) != 1 || outages[0].Cause != c.cause || !strings.Contains(outages[0].Text+outages[0].Detail, c.saying) {
 				t.Errorf("got %+v, want one record with the cause %s, which says %q", outages, c.cause, c.saying)

@@ -43,7 +43,7 @@ func eventDetails(e wire.Event) string {
 	to, err2 := time.Parse(time.RFC3339, e.Until)
 	if err == nil {
 		text += ", from " + Clock(e.Since)
-		if err2 == nil {
+		if err2 == nil && to.Sub(from) >= time.Second {
 			text += " for " + Age(to.Sub(from))
 		}
 	}
