@@ -270,7 +270,8 @@ func (a *trackedAlert) isOneOff() bool {
 // minAge is how long the alert must last to be sent.
 func (a *trackedAlert) minAge(in input) time.Duration {
 	t := alert.Of(a.Alert.Code)
-	if (t.DuringMaintenance && a.Alert.Severity != wire.Critical) || (t.DelayIfYielded && in.yielded) {
+	isSignedOutside := in.yielded && in.production != stopped
+	if (t.DuringMaintenance && a.Alert.Severity != wire.Critical) || (t.DelayIfYielded && isSignedOutside) {
 		return alert.MaintenanceDelay
 	}
 	return minAlertAge
