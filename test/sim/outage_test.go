@@ -15,8 +15,10 @@ import (
 	"roundtable/chain"
 )
 
-// outageSeeds run by default. They were picked so that each kind of chain and most kinds of fault occur.
-var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81}
+// outageSeeds run by default. They were picked so that each kind of chain and most kinds of fault occur. In 1444, a
+// survivor without a quorum sees the outside node stop. In 1923, the managers start just after our window, under a new
+// schedule.
+var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81, 1444, 1923}
 
 // TestOutagesAreTold checks what the operator learns about production, under random faults on a random chain. Every
 // member runs the real API, announcer and heartbeat (outage_monitor_test.go). What they show and send
