@@ -79,7 +79,7 @@ func (i *incident) explains(effect *incident) bool {
 	return (isOfAHost && slices.Contains(i.members, effect.members[0])) || (i.isLasting && effect.Kind != fsm.MemberLost)
 }
 
-// add folds a line into the incident. A record has the other consequences already, and takes the kind of the first line.
+// add folds a line into the incident. A record has the other consequences already, and takes the first line's kind.
 func (i *incident) add(effect *incident) {
 	switch {
 	case i.outage == nil:
