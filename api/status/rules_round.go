@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -44,6 +45,8 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 type recentMisses struct {
 	due, missed int
 	since       int64 // when the first window with a miss began
+	atStart     int   // missed at the start of a window, without a fault of ours
+	atEnd       int   // likewise at its end
 	isUrgent    bool
 	byCause     map[fsm.OutageCause]int
 	worst       fsm.Explanation // the latest one for the cause that cost the most
@@ -60,9 +63,14 @@ func (s *Snapshot) recentMisses() recentMisses {
 		}
 		r.due += w.Due
 		why := s.explanationOf(w, notes)
-		edges := "" // only minor losses are normal in a series
-		if why.Cause == fsm.OutageMinor {
+		edges := "" // a late neighbor costs slots at a window's edges, even more than the report counts as minor
+		if !control.IsOwnFault(why.Cause) && !chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 			edges = w.Slots
+		}
+		if start, end := health.LostAtEdges(edges); start+end == w.Missed {
+			why = fsm.Explanation{Cause: fsm.OutageMinor}
+			r.atStart += start
+			r.atEnd += end
 		}
 		series[w.Producer] = series[w.Producer].Add(edges, w.Missed)
 		if w.Missed == 0 {
@@ -134,6 +142,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		d.Detail(": %s", cause).optionalDetail("; ", fsm.ShownText(r.worst.Detail))
 	case r.worst.Cause != fsm.OutageMinor:
 		d.Detail("; the cause of %d: %s", explained, cause).optionalDetail("; ", fsm.ShownText(r.worst.Detail))
+	}
+	if r.isUrgent && r.atStart+r.atEnd == missed {
+		d.Detail("; %d at the start of a window, %d at the end", r.atStart, r.atEnd)
 	}
 	d.SinceAbout(cmp.Or(r.since, answer.Since.UnixMilli()))
 	// Latency can cost slots without a leader change, which checkElections would not report.
