@@ -99,7 +99,8 @@ func (s *State) addGap(g UncountedSlots) (extended bool) {
 	for i > 0 && gaps[i-1].First > g.First {
 		i--
 	}
-	if extended = i > 0 && gaps[i-1].Last+1 == g.First; extended {
+	extended = i > 0 && gaps[i-1].Last+1 == g.First
+	if extended {
 		gaps[i-1].Last = g.Last
 	} else {
 		gaps = slices.Insert(gaps, i, g)

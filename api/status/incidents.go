@@ -151,7 +151,8 @@ func lineIncidents(state *fsm.State, now int64) (list []*incident) {
 			isIncident = true
 		case fsm.MemberBack:
 			loss := lost[e.Subject]
-			if isIncident = loss == nil; !isIncident {
+			isIncident = loss == nil
+			if loss != nil {
 				loss.Text += "; " + fsm.ShownText(e.Text)
 				loss.Until = e.Until
 				delete(lost, e.Subject)
