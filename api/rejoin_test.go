@@ -17,6 +17,7 @@ func TestAFollowerRejoinsUntilAnEntryArrives(t *testing.T) {
 	}{
 		"just back":         {absent: 15, back: 5, want: true},
 		"still absent":      {absent: 15},
+		"the first batch":   {absent: 15, back: 1, entries: 1, want: true},
 		"an entry arrived":  {absent: 15, back: 5, entries: 1},
 		"no entry for long": {absent: 15, back: 15},
 		"an election":       {absent: 2, back: 1},

@@ -24,7 +24,7 @@ type Snapshot struct {
 	Peers  map[string]health.Peer // by member ID, including Self
 
 	Removed   bool // an operator has removed the local member, so State no longer changes
-	Rejoining bool // it has just found a leader again, but State is still the one from before
+	Rejoining bool // it has just found a leader again, but State may lack what it has missed
 
 	Leader    string // "" if unknown
 	Leading   bool
