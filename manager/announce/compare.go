@@ -219,8 +219,8 @@ func (t *tracker) correction(wishes []*wish, in input) (n notification, isDue bo
 	case stopped:
 		began, err := time.Parse(time.RFC3339, in.verdict.Since)
 		isOfAnEarlierOutage := last.Time.Before(t.productionSince) && (err != nil || last.Time.Before(began))
-		mayBeWrong := last.Production != stopped || isOfAnEarlierOutage
-		return n, (saysFine && wrongFor >= headStart) || (mayBeWrong && wrongFor >= outageConfirmation)
+		isWrong := anySent && last.Production != stopped
+		return n, (isWrong && wrongFor >= headStart) || (isOfAnEarlierOutage && wrongFor >= outageConfirmation)
 	}
 	n.event = Event{
 		State: Happened, Code: codeProducing, Severity: wire.Info, Since: n.event.Since, Text: "production is running",

@@ -32,6 +32,9 @@ func messagesDuring(periods []period) (messages []string) {
 				in.alerts = append(in.alerts, wire.Alert{Code: p.code, Severity: wire.Critical})
 			}
 		}
+		if in.production == unknown {
+			in.verdict.Verdict = wire.VerdictUnknown
+		}
 		var events []string
 		for _, n := range tr.deliver(in) {
 			events = append(events, strings.TrimSuffix(n.event.State+" "+n.event.Code+"<"+n.event.Cause, "<"))
@@ -80,6 +83,10 @@ func TestAnOutageHasOnePageAndOneAllClear(t *testing.T) {
 		"an alert is too brief to page while production is unknown": {
 			[]period{{10, 60, noHolder, ""}, {200, 900, "", unknown}, {400, 403, noHolder, ""}},
 			[]string{`"yes": begins no_holder`, `"yes": ended no_holder`},
+		},
+		"no member can see whether the outage goes on": {
+			[]period{{10, 200, "", stopped}, {10, 200, missed, ""}, {200, 700, "", unknown}},
+			[]string{`"no": begins slots_missed`, `"yes": ended slots_missed`},
 		},
 		"only the verdict knows of it": {
 			[]period{{10, 300, "", stopped}},

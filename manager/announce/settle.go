@@ -194,7 +194,8 @@ func (t *tracker) follow(a *trackedAlert, in input) {
 		a.fellAt = cmp.Or(a.fellAt, in.now)
 		a.overAt = latest(a.overAt, a.fellAt)
 		mayHold := claimsOutage(a.Alert) && in.now.Sub(a.fellAt) < outageHold && in.now.Before(a.endDueAt())
-		if mayHold && (in.production == stopped || slices.ContainsFunc(in.alerts, claimsOutage)) {
+		goesOn := in.production == stopped || slices.ContainsFunc(in.alerts, claimsOutage)
+		if (mayHold && goesOn) || a.lacksProofOfItsEnd(in) {
 			a.overAt = in.now
 		}
 	case !a.fellAt.IsZero():
@@ -205,6 +206,12 @@ func (t *tracker) follow(a *trackedAlert, in input) {
 		a.fellAt = time.Time{}
 		a.Recurrences++
 	}
+}
+
+// lacksProofOfItsEnd reports whether the verdict's own alert has fallen only because the verdict is unknown.
+func (a *trackedAlert) lacksProofOfItsEnd(in input) bool {
+	isVerdict := a.Alert.Code == wire.AlertSlotsMissed && a.told() == wire.Critical
+	return isVerdict && in.verdict.Verdict == wire.VerdictUnknown && !isDisproved(a.Alert, in)
 }
 
 func (a *trackedAlert) setLevel(level string, now time.Time) {
