@@ -171,8 +171,8 @@ const nextBlockSlots = 2
 const takeOverTimeout = 5 * time.Second
 
 // TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the
-// other node is stopped. If the newest such block is recent, it first waits until our slots pass without a block;
-// ctx bounds the wait.
+// other node is stopped. If a slot of ours is due or the newest such block is recent, it first waits until our slots
+// pass without a block; ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 	return m.TakeOverGivingUp(ctx, 0, key)
 }
@@ -181,6 +181,9 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error) {
 	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)
 	defer cancel()
+	if !m.awaitBlockInProgress(wait) {
+		return 0, wait.Err()
+	}
 	for {
 		s, _ := m.cluster.View()
 		in := m.leaseInput(s)
@@ -218,6 +221,18 @@ func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string
 				"stop that node or pause its production, then try again")
 		}
 	}
+}
+
+// awaitBlockInProgress waits for a block that the other node may have begun as it was stopped. At the start of our
+// window, no earlier block warns of it. It returns false if ctx ends first.
+func (m *Manager) awaitBlockInProgress(ctx context.Context) bool {
+	s, _ := m.cluster.View()
+	now := m.slotNow()
+	next, isScheduled := now.Next(s.Round.Schedule, s.Cluster.Ours)
+	if !isScheduled || next > now+nextBlockSlots || !vacant(s, now) {
+		return true
+	}
+	return Sleep(ctx, m.untilSlot(now+nextBlockSlots+1))
 }
 
 // ErrTakeOver is returned when a takeover is refused.

@@ -113,8 +113,7 @@ func (w *world) yieldToOutsider(st step, _ *member) (func() error, error) {
 		w.later(time.Until(start), func() error { return node.Resume(context.Background()) })
 	}
 	return func() error {
-		w.later(time.Second, w.takeBack) // an operator is slower than the node's last block
-		return node.Pause(context.Background())
+		return errors.Join(node.Pause(context.Background()), w.takeBack())
 	}, nil
 }
 
