@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 )
 
 // outageRun is all that the rules get: the oracle, and what the operator could see.
 type outageRun struct {
 	ledger ledger
 	faults []injection
+
+	yieldedFrom chain.Slot // the outside node's first slot; 0 without a yield
 
 	samples  []sample
 	messages []message

@@ -176,10 +176,17 @@ func (r *outageRun) checkCause() error {
 	if r.report.Minor > 0 && !isSilent {
 		return fmt.Errorf("got %d minor slots, want none", r.report.Minor)
 	}
-	if len(r.report.Outages) > 1 {
-		return fmt.Errorf("got the records %+v, want at most one", r.report.Outages)
+	records := r.report.Outages
+	if fault.Kind == "yield" { // it has two switches, and at the first the outside node may start without our last block
+		records = slices.DeleteFunc(slices.Clone(records), func(o wire.Outage) bool {
+			isLastBlock := o.Missed == 1 && o.FirstSlot+1 == r.yieldedFrom
+			return isLastBlock && fsm.OutageCause(o.Cause) == fsm.OutageDropped
+		})
 	}
-	for _, o := range r.report.Outages {
+	if len(records) > 1 {
+		return fmt.Errorf("got the records %+v, want at most one", records)
+	}
+	for _, o := range records {
 		if !slices.Contains(allowed, fsm.OutageCause(o.Cause)) {
 			return fmt.Errorf("got the record %+v, want one of the causes %v", o, allowed)
 		}
