@@ -104,7 +104,7 @@ func readLines(path string, decode func([]byte) ([]byte, error)) (string, error)
 	return strings.Join(lines, "\n"), err
 }
 
-// The files are reread every few seconds, and a job's argument may name a huge one.
+// A job's argument may name a huge file.
 const (
 	maxComparedText   = 256 << 10
 	maxComparedScript = 16 << 20

@@ -19,7 +19,6 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/instance"
 	"roundtable/internal/stuck"
-	"roundtable/internal/textfile"
 	"roundtable/jobs/command"
 	"roundtable/jobs/spec"
 	"roundtable/node/update"
@@ -101,8 +100,7 @@ func nodeFiles(c *config.Config) []string {
 	if !c.HasNode() {
 		return []string{c.Node.DataDir}
 	}
-	template, _ := textfile.Read(c.Node.ConfigTemplate) // the template is optional
-	next, _ := nodeargs.ParseINI(string(template))      // a node cannot start with an invalid template anyway
+	next, _ := nodeargs.ReadTemplate(c.Node.ConfigTemplate) // it is optional, and no node starts with an invalid one
 	current, _ := nodefiles.LoadDirs(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args)
 	planned := nodefiles.DirsOf(c.Node.ConfigDir, c.Node.DataDir, nodeargs.Merge(next, nodeargs.Parse(c.Node.Args)))
 	files := append(current.Real(), planned.Real()...)

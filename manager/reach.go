@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
+	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -88,11 +90,21 @@ func (m *manager) hasCAKey() *bool {
 	if m.cfg.Plain() || !m.cfg.TLS.Renew {
 		return nil
 	}
-	key, keyErr := textfile.ReadBytes(m.cfg.TLS.CAKey)
-	bundle, bundleErr := textfile.ReadBytes(m.cfg.TLS.CA)
-	_, err := security.LoadCA(bundle, key)
-	isReplaced := Files(m.cfg).LastCA() == m.cfg.TLS.CAKey
-	return new(errors.Join(keyErr, bundleErr, err) == nil && !isReplaced)
+	keyFile, bundleFile := m.cfg.TLS.CAKey, m.cfg.TLS.CA
+	isUsable, _ := m.caKeyIsUsable.Get(keyFile, func(use func(string)) (bool, error) {
+		use(keyFile)
+		use(bundleFile)
+		use(filepath.Dir(keyFile)) // the keys of the next and the last CA lie beside it
+		key, keyErr := textfile.ReadBytes(keyFile)
+		if errors.Is(keyErr, fs.ErrNotExist) {
+			return false, nil
+		}
+		bundle, bundleErr := textfile.ReadBytes(bundleFile)
+		_, err := security.LoadCA(bundle, key)
+		err = errors.Join(keyErr, bundleErr, err)
+		return err == nil && Files(m.cfg).LastCA() != keyFile, err
+	})
+	return &isUsable
 }
 
 // announcedAddress returns the address that nodeos advertises to its peers when it listens on an endpoint.

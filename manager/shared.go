@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -12,9 +13,12 @@ import (
 	"roundtable/backup/store"
 	"roundtable/cluster/sharedconf"
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/internal/backoff"
 	"roundtable/internal/clock"
+	"roundtable/internal/memo"
 	"roundtable/internal/panics"
+	"roundtable/jobs/spec"
 )
 
 // summarizeSettings keeps the digests of this member's shared settings current by polling, since their files are not
@@ -24,12 +28,10 @@ func (m *manager) summarizeSettings(ctx context.Context) {
 		sharedconf.Credentials: {isRefused: m.storeRefusesCredentials},
 		sharedconf.JobKeys:     {isRefused: m.chainRefusesJobKeys},
 	}
+	var files summaryCache
 	for ctx.Err() == nil {
-		c := m.config()
-		summary := config.SummarizeShared(c)
-		if state, _ := m.cluster.View(); config.SharesTopic(c, sharedconf.JobFiles) {
-			summarizeJobs(summary, c.Jobs.Dir, state)
-		}
+		state, _ := m.cluster.View()
+		summary := files.summarize(m.config(), movableJobs(state))
 		for topic, probe := range probes {
 			summary.Set(topic, probe.digestToReport(ctx, summary.Of(topic), m.othersDigests(topic), time.Now()))
 		}
@@ -39,6 +41,43 @@ func (m *manager) summarizeSettings(ctx context.Context) {
 	for _, probe := range probes {
 		probe.running.Wait()
 	}
+}
+
+// summaryCache keeps the digests until a setting, a job or a file changes. Scripts can be large.
+type summaryCache struct {
+	last memo.Value[summaryKey, *sharedconf.Summary]
+}
+
+type summaryKey struct {
+	config *config.Config
+	jobs   string // all that summarizeJobs takes from their definitions
+}
+
+var errIncompleteSummary = errors.New("a shared file cannot be read")
+
+// summarize returns a summary that the caller may change.
+func (s *summaryCache) summarize(c *config.Config, jobs []fsm.JobSpec) *sharedconf.Summary {
+	key := summaryKey{config: c}
+	for _, job := range jobs {
+		key.jobs += fmt.Sprintln(job.ID, job.HasProgram, spec.KeyFiles(job))
+	}
+	summary, _ := s.last.Get(key, func(use func(string)) (*sharedconf.Summary, error) { // the summary shows the error
+		for _, field := range config.SharedFields(c) {
+			use(field.File())
+		}
+		summary := config.SummarizeShared(c)
+		if config.SharesTopic(c, sharedconf.JobFiles) {
+			summarizeJobs(summary, c.Jobs.Dir, jobs, use)
+		}
+		for topic := range sharedconf.NumTopics {
+			isRead := topic == sharedconf.JobFiles || config.TopicEnabled(c, topic)
+			if isRead && summary.Of(topic) == sharedconf.Missing {
+				return summary, errIncompleteSummary
+			}
+		}
+		return summary, nil
+	})
+	return &sharedconf.Summary{Topics: slices.Clone(summary.Topics), Rules: summary.Rules}
 }
 
 func (m *manager) othersDigests(topic sharedconf.Topic) (digests []sharedconf.Digest) {

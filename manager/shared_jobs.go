@@ -31,17 +31,18 @@ func movableJobs(s *fsm.State) (jobs []fsm.JobSpec) {
 }
 
 // summarizeJobs adds digests of this member's job scripts and keys to summary. The definitions themselves are
-// compared through the raft log.
-func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
-	jobs := movableJobs(s)
+// compared through the raft log. It passes each path to use before it reads it.
+func summarizeJobs(summary *sharedconf.Summary, dir string, jobs []fsm.JobSpec, use func(path string)) {
 	if len(jobs) == 0 {
 		return
 	}
+	spec.EachPath(dir, use)
 	files, _ := spec.Read(dir)
 	var scripts, keys []string
 	complete := true
 	for _, job := range jobs {
 		for _, file := range spec.KeyFiles(job) {
+			use(spec.Path(dir, file))
 			key, err := config.ReadSecret(spec.Path(dir, file))
 			keys = append(keys, key)
 			complete = complete && err == nil
@@ -53,6 +54,7 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 		}
 		// Later arguments may be host-specific credentials or data.
 		if paths := scriptsOf(files[i], dir); len(paths) > 0 {
+			use(paths[0])
 			text, err := config.ReadProgram(paths[0])
 			isProgram := paths[0] == files[i].Command.Run[0] // an argument need not be a file
 			scripts = append(scripts, text)

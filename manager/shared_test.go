@@ -74,7 +74,7 @@ func TestTheSummaryCoversAJobsScript(t *testing.T) {
 	state := &fsm.State{Jobs: map[string]fsm.Job{"feed": {Spec: jobs[0].Spec, Files: map[string]string{"a": "1"}}}}
 	digest := func() sharedconf.Digest {
 		var summary sharedconf.Summary
-		summarizeJobs(&summary, dir, state)
+		summarizeJobs(&summary, dir, movableJobs(state), func(string) {})
 		return summary.Of(sharedconf.JobFiles)
 	}
 	missing := digest()

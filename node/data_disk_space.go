@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -116,14 +115,13 @@ func (s *Supervisor) StateGuard() uint64 {
 	return mb << 20
 }
 
-// Settings returns all settings that the node was last started with, and separately the command-line ones. On error
-// config.ini counts as empty, as before the first start.
+// Settings returns the settings that the node was last started with, without config.ini's lists of accounts, and
+// separately the command-line ones. On error config.ini counts as empty, as before the first start.
 func (s *Supervisor) Settings() (all, args []Setting) {
 	s.mu.Lock()
 	line := nodeargs.Parse(s.lastArgs)
 	s.mu.Unlock()
-	text, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
-	file, _ := ParseINI(string(text))
+	file, _ := nodeargs.ReadINI(filepath.Join(s.cfg.ConfigDir, "config.ini"))
 	return nodeargs.Merge(file, line), nodeargs.Merge(nil, line)
 }
 

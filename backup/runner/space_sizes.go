@@ -8,6 +8,7 @@ import (
 	"roundtable/backup/nodedata"
 	"roundtable/chain/nodeargs"
 	"roundtable/internal/durable"
+	"roundtable/internal/memo"
 	"roundtable/node"
 )
 
@@ -81,6 +82,11 @@ func withGrowth(bytes int64) int64 { return bytes + bytes/10 }
 // down.
 const stateSizeFile = "state-size.json"
 
+var loadStateSize = memo.PerFile(func(path string) (int64, error) {
+	bytes, _, err := durable.Load[int64](path)
+	return bytes, err
+})
+
 func (d diskSpace) state() stateSize {
 	s := stateSize{reported: d.reportedSize(), mode: mapMode(cmp.Or(d.setting("database-map-mode"), string(modeMapped)))}
 	if s.reported == 0 {
@@ -113,7 +119,7 @@ func (d diskSpace) reportedSize() int64 {
 
 // rememberedSize returns the state's size as last recorded. On error it is 0, which means unknown.
 func (d diskSpace) rememberedSize() (bytes int64) {
-	bytes, _, err := durable.Load[int64](d.paths.Journal(stateSizeFile))
+	bytes, err := loadStateSize(d.paths.Journal(stateSizeFile))
 	if err != nil || bytes < 0 || bytes > maxBytes {
 		return 0
 	}

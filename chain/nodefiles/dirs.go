@@ -8,9 +8,7 @@ package nodefiles
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -108,22 +106,11 @@ func DirsOf(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 // one.
 // If that file cannot be read, LoadDirs returns an error and the folders based on the arguments alone.
 func LoadDirs(configDir, dataDir string, args []string) (Dirs, error) {
-	file, err := readINI(filepath.Join(configDir, "config.ini"))
-	return DirsOf(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args))), err
-}
-
-func readINI(path string) ([]nodeargs.Setting, error) {
-	text, err := os.ReadFile(path)
+	file, err := nodeargs.ReadINI(filepath.Join(configDir, "config.ini"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
+		err = nil
 	}
-	settings, err := nodeargs.ParseINI(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return settings, nil
+	return DirsOf(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args))), err
 }
 
 // Folders lists the folders set by options, each after its base. It omits Data and Config.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"roundtable/chain/nodeargs"
-	"roundtable/internal/textfile"
 )
 
 // HistorySetup holds the inputs that determine which history a node keeps.
@@ -24,9 +23,9 @@ type HistorySetup struct {
 // LoadHistorySetup returns the setup for a nodeos with these arguments and the config.ini in configDir. Before the
 // first start there is no config.ini, so it falls back on template, the file it is generated from. template may be "".
 func LoadHistorySetup(configDir, dataDir, template string, args []string) HistorySetup {
-	file, err := readSettings(filepath.Join(configDir, "config.ini"))
+	file, err := nodeargs.ReadINI(filepath.Join(configDir, "config.ini"))
 	if err != nil {
-		file, _ = readSettings(template) // Unsure is set either way
+		file, _ = nodeargs.ReadTemplate(template) // Unsure is set either way
 	}
 	n := HistorySetupOf(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args)))
 	n.Unsure = err != nil
@@ -36,14 +35,6 @@ func LoadHistorySetup(configDir, dataDir, template string, args []string) Histor
 // HistorySetupOf returns the setup for a nodeos with these settings in effect.
 func HistorySetupOf(configDir, dataDir string, settings []nodeargs.Setting) HistorySetup {
 	return HistorySetup{Dirs: DirsOf(configDir, dataDir, settings), Settings: settings}
-}
-
-func readSettings(path string) ([]nodeargs.Setting, error) {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return nil, err
-	}
-	return nodeargs.ParseINI(string(text))
 }
 
 // BlockLogInfo describes a block log, including its retained files.

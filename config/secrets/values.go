@@ -5,9 +5,11 @@ package secrets
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"roundtable/backup/store"
+	"roundtable/internal/memo"
 )
 
 // credentialNames are the variables and fields from which the clouds' libraries read a credential.
@@ -30,7 +32,14 @@ func Credentials(text string) (values []string) {
 
 // OfFile returns the secrets in a secret file: each of its lines, and the credentials that they assign.
 func OfFile(file string) []string {
-	text, _ := readDecoded(file, maxSecretFile) // the manager cannot leak what it cannot read
+	values, _ := secretsIn(file) // the manager cannot leak what it cannot read
+	return slices.Clone(values)
+}
+
+var secretsIn = memo.PerFile(readSecrets)
+
+func readSecrets(file string) ([]string, error) {
+	text, err := readDecoded(file, maxSecretFile)
 	values := Credentials(text)
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) { // a key in JSON has escaped line breaks
 		line = strings.TrimSpace(line)
@@ -40,7 +49,7 @@ func OfFile(file string) []string {
 			values = append(values, line)
 		}
 	}
-	return values
+	return values, err
 }
 
 // OfURL returns a URL's password, or the token in its place, and each NAME=VALUE that is not a store's plain parameter.

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/internal/memo"
 	"roundtable/internal/textfile"
 )
 
@@ -36,8 +37,9 @@ type CertManager struct {
 	cfg          Config
 	log          *slog.Logger
 	loaded       atomic.Pointer[credentials]
-	hosts        atomic.Pointer[[]string] // the certificate's hosts
-	hostsChanged chan struct{}            // signaled by SetHosts
+	info         memo.Value[*credentials, Info] // of loaded; it takes a check of the signature
+	hosts        atomic.Pointer[[]string]       // the certificate's hosts
+	hostsChanged chan struct{}                  // signaled by SetHosts
 	admittedAt   atomic.Pointer[func(member string) int64]
 	jitter       float64 // 0..1: keeps members that were created together from renewing together
 
@@ -159,9 +161,10 @@ type Status struct {
 // Status returns the certificate's state, for metrics and alarms.
 func (k *CertManager) Status() Status {
 	m := k.loaded.Load()
+	info, _ := k.info.Get(m, func(func(string)) (Info, error) { return m.info(), nil })
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Info: m.info(), Renewed: k.renewed, Problem: k.problem}
+	return Status{Info: info, Renewed: k.renewed, Problem: k.problem}
 }
 
 // Refused returns the number of handshakes that raft's listener refused, by reason.

@@ -21,6 +21,7 @@ import (
 
 	"roundtable/internal/clock"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/memo"
 	"roundtable/internal/textfile"
 )
 
@@ -129,20 +130,22 @@ func (w *watcher) changed() []string {
 
 // fingerprint returns a hash of a file's content, or why it cannot be read.
 func fingerprint(path string) string {
-	info, err := os.Stat(path) // stat first: opening a pipe would block
-	if err == nil && !info.Mode().IsRegular() {
-		return "not a file"
-	}
-	var b []byte
-	if err == nil {
-		b, err = textfile.ReadBytes(path)
-	}
+	hash, err := hashOf(path)
 	if err != nil {
 		return "error: " + withoutPath(err).Error()
 	}
-	hash := sha256.Sum256(b)
-	return string(hash[:])
+	return hash
 }
+
+var hashOf = memo.PerFile(func(path string) (string, error) {
+	info, err := os.Stat(path) // stat first: opening a pipe would block
+	if err != nil || !info.Mode().IsRegular() {
+		return "not a file", err
+	}
+	content, err := textfile.ReadBytes(path)
+	hash := sha256.Sum256(content)
+	return string(hash[:]), err
+})
 
 func withoutPath(err error) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {

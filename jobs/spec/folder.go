@@ -18,6 +18,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/hint"
+	"roundtable/internal/memo"
 	"roundtable/internal/tomlfile"
 )
 
@@ -94,6 +95,17 @@ func readFolder(dir string) listing {
 	return found
 }
 
+// EachPath calls visit for a folder of jobs, and then for each of its job files.
+func EachPath(dir string, visit func(path string)) {
+	visit(dir)
+	entries, _ := os.ReadDir(dir) // Read reports the error
+	for _, entry := range entries {
+		if isJobFile(entry.Name()) {
+			visit(filepath.Join(dir, entry.Name()))
+		}
+	}
+}
+
 // isJobFile excludes keys, scripts, hidden files, and leftovers of editors and package managers. It includes slightly
 // misnamed files, so that they are reported instead of ignored.
 func isJobFile(name string) bool {
@@ -113,27 +125,37 @@ func readFile(path string) fileContent {
 	if !strings.HasSuffix(path, extension) {
 		return refuse("the name of a job's file must end in "+extension, "rename it")
 	}
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // do not block on a named pipe
-	if err != nil {
-		return unreadable(err)
-	}
-	defer func() { _ = file.Close() }()
-	info, err := file.Stat()
+	file, err := readOpened(path)
 	switch {
 	case err != nil:
 		return unreadable(err)
-	case !info.Mode().IsRegular():
+	case !file.info.Mode().IsRegular():
 		return refuse("it is not a regular file", "rename or remove it")
 	}
-	if err := checkWriters(path, name, info); err != nil {
+	if err := checkWriters(path, name, file.info); err != nil {
 		return fileContent{err: err}
 	}
-	text, err := io.ReadAll(io.LimitReader(file, MaxText+1))
-	if err != nil {
-		return unreadable(err)
-	}
-	return fileContent{text: text, modified: info.ModTime()}
+	return fileContent{text: file.text, modified: file.info.ModTime()}
 }
+
+// openedFile has the owner and the text of one and the same file.
+type openedFile struct {
+	info fs.FileInfo
+	text []byte // nil unless it is a regular file
+}
+
+var readOpened = memo.PerFile(func(path string) (opened openedFile, err error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // do not block on a named pipe
+	if err != nil {
+		return opened, err
+	}
+	defer func() { _ = file.Close() }()
+	opened.info, err = file.Stat()
+	if err == nil && opened.info.Mode().IsRegular() {
+		opened.text, err = io.ReadAll(io.LimitReader(file, MaxText+1))
+	}
+	return opened, err
+})
 
 // checkWriters rejects a path that another user could modify to run a program as the manager's user.
 func checkWriters(path, name string, info fs.FileInfo) *Error {

@@ -11,6 +11,7 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/config"
 	"roundtable/config/secrets"
+	"roundtable/internal/memo"
 	"roundtable/internal/redact"
 	"roundtable/internal/stuck"
 	"roundtable/jobs"
@@ -61,13 +62,19 @@ func nodeSettings(c *config.Config) []nodeargs.Setting {
 	keyFile := filepath.Join(c.Manager.Home, finalizer.File)
 	template, _ := c.Template()
 	for _, file := range []string{template, keyFile, nodeConfigFile(c)} {
-		text, _ := secrets.ReadWhole(file) // the file may not exist
-		for line := range strings.Lines(text) {
-			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
-			settings = append(settings, parsed...)
-		}
+		inFile, _ := secretSettingsIn(file) // the file may not exist
+		settings = append(settings, inFile...)
 	}
 	return settings
 }
+
+var secretSettingsIn = memo.PerFile(func(file string) (settings []nodeargs.Setting, err error) {
+	text, err := secrets.ReadWhole(file)
+	for line := range strings.Lines(text) {
+		parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
+		settings = append(settings, nodeargs.WithoutAccountLists(parsed)...)
+	}
+	return settings, err
+})
 
 func nodeConfigFile(c *config.Config) string { return filepath.Join(c.Node.ConfigDir, "config.ini") }

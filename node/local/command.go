@@ -19,7 +19,8 @@ func (n *Node) Command() string {
 	return strings.Join(words, " ")
 }
 
-// Options returns the settings of the last start, from config.ini and the command line. Their values may be secret.
+// Options returns the settings of the last start, from config.ini and the command line, without the lists of
+// accounts in the file. Their values may be secret.
 func (n *Node) Options() []nodeargs.Setting {
 	args := n.cfg.Node.Args
 	if p := n.program.Load(); p != nil {

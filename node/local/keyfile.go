@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 
 	"roundtable/chain/k1"
 	"roundtable/internal/durable"
 	"roundtable/internal/logkey"
+	"roundtable/internal/memo"
 	"roundtable/node/gate"
 )
 
@@ -27,6 +29,7 @@ type keyFile struct {
 
 	copied     []string // public keys in the copy
 	unreadable bool     // the last reload could not read the file
+	inFile     memo.Value[string, []*k1.PrivateKey]
 }
 
 // keyRing is the state of a keyFile. It is immutable once published.
@@ -78,7 +81,11 @@ func (r *keyRing) next(file []*k1.PrivateKey, needed func(public string) bool) *
 // stay unchanged.
 func (f *keyFile) reload(needed func(public string) bool) {
 	before := f.ring.Load()
-	keys, err := gate.ReadKeys(f.path)
+	keys, err := f.inFile.Get(f.path, func(use func(string)) ([]*k1.PrivateKey, error) {
+		use(f.path)
+		use(filepath.Dir(f.path)) // its mode also decides who may read the file
+		return gate.ReadKeys(f.path)
+	})
 	if err != nil && !f.unreadable { // an editor may be in the middle of writing it
 		f.unreadable = true
 		return

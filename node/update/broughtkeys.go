@@ -13,6 +13,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/logkey"
+	"roundtable/internal/memo"
 	"roundtable/node"
 	"roundtable/node/finalizer"
 )
@@ -118,8 +119,11 @@ func (u *Updater) missingKeys(keys []string) []string {
 
 // wantedKeys returns the keys in the adopted configuration and in the one on disk. The caller holds u.mu.
 func (u *Updater) wantedKeys() []string {
-	return slices.Concat(finalizer.Keys(u.adopted.Template), u.supplied.offered)
+	return slices.Concat(adoptedKeys(u.adopted.Template), u.supplied.offered)
 }
+
+// adoptedKeys is needed every second, and a template may be long.
+var adoptedKeys = memo.Func(finalizer.Keys)
 
 // offerKeys records the keys in the configuration on disk. A key that was withdrawn before the node got it is checked
 // again if re-added. The caller holds u.mu.

@@ -102,7 +102,7 @@ func (u *Updater) read(overlay string, previous configuration, v version) (local
 	if err := u.checkEmptied(previous); err != nil {
 		return local, b, err
 	}
-	u.diskTemplate.Store(new(local.Template))
+	u.noteTemplate(local.Template)
 	u.written = new(local)
 	text, err := textfile.Read(loggingFile(c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -2,8 +2,10 @@ package update
 
 import (
 	"slices"
+	"sync"
 
 	"roundtable/chain/nodeargs"
+	"roundtable/internal/memo"
 	"roundtable/node"
 )
 
@@ -14,17 +16,25 @@ func (u *Updater) Dropped(overlay string) []string {
 	if l == nil {
 		return nil
 	}
-	return droppedLines(l.template, overlay, l.version)
+	return l.dropped(overlay)
 }
 
 // TemplateLists returns the lines of the template on disk that an overlay with the same option would replace, with only
 // harmless values. It returns nil until the template has been read, and never blocks.
 func (u *Updater) TemplateLists() []string {
-	template := u.diskTemplate.Load()
-	if template == nil {
-		return nil
+	if lists := u.templateLists.Load(); lists != nil {
+		return (*lists)()
 	}
-	settings, err := nodeargs.ParseINI(*template)
+	return nil
+}
+
+// noteTemplate records the template on disk for TemplateLists.
+func (u *Updater) noteTemplate(template string) {
+	u.templateLists.Store(new(sync.OnceValue(func() []string { return replaceableLists(template) })))
+}
+
+func replaceableLists(template string) []string {
+	settings, err := nodeargs.ParseINI(template)
 	if err != nil {
 		return nil
 	}
@@ -38,7 +48,13 @@ func (u *Updater) TemplateLists() []string {
 }
 
 // ownLayers are the running node's config.ini layers below and above the cluster's overlay.
-type ownLayers struct{ template, version string }
+type ownLayers struct {
+	dropped func(overlay string) []string // see Dropped
+}
+
+func newOwnLayers(template, version string) *ownLayers {
+	return &ownLayers{memo.Func(func(overlay string) []string { return droppedLines(template, overlay, version) })}
+}
 
 // droppedLines returns the list entries that are lost when layers are merged. Invalid layers are reported elsewhere.
 func droppedLines(texts ...string) (lines []string) {

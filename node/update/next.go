@@ -10,7 +10,7 @@ import (
 
 // Next returns what the node gets at its next start: the adopted configuration, with the lines and arguments of the
 // current version. It needs no config.ini, and ignores an edit that has not been rolled out. Config may contain private
-// keys. Next never blocks.
+// keys, and lacks the lists of accounts. Next never blocks.
 func (u *Updater) Next() node.Setup { return *u.nextSetup.Load() }
 
 // publishNext updates Next's result. The caller holds u.mu, unless nothing is running yet.
@@ -35,7 +35,7 @@ func (u *Updater) setupOf(c configuration, v version) node.Setup {
 	}
 	lines, _ := nodeargs.ParseINI(text) // generated, so always valid
 	program := node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, c.Path), Args: slices.Concat(c.Args, v.Args)}
-	return node.Setup{Program: program, DataDir: u.Config().Node.DataDir, Config: lines}
+	return node.Setup{Program: program, DataDir: u.Config().Node.DataDir, Config: nodeargs.WithoutAccountLists(lines)}
 }
 
 // lines merges the operator's layers of config.ini. Later ones take precedence: the template, the cluster's overlay,

@@ -151,7 +151,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 func (u *Updater) publishSetup(b builtFiles, args []string) {
 	u.finalizers.Store(&b.BLSKeys)
 	u.peers.Store(new(nodeargs.Peers(settingsOf(b.Text, args))))
-	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
+	u.layers.Store(newOwnLayers(u.adopted.Template, u.starting.Overlay))
 }
 
 // settingsFor returns u.Settings plus the settings that depend on how the program was built.

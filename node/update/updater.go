@@ -49,8 +49,8 @@ type Updater struct {
 	layers     atomic.Pointer[ownLayers] // from the node's last start
 	peers      atomic.Pointer[[]string]  // p2p-peer-address entries at that start
 
-	nextSetup    atomic.Pointer[node.Setup] // read through Next
-	diskTemplate atomic.Pointer[string]     // as last read, which is what a rollout applies
+	nextSetup     atomic.Pointer[node.Setup]      // read through Next
+	templateLists atomic.Pointer[func() []string] // of the template as last read, which is what a rollout applies
 
 	uncheckedPeers []string // configs.UncheckedPeers, which does not change after Open
 

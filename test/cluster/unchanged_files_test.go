@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/config"
+	"roundtable/drill"
+	"roundtable/internal/memo"
+	"roundtable/test/box"
+	"roundtable/test/kit"
+)
+
+// watchOpens returns a function that reports whether a file has been opened since.
+func watchOpens(t *testing.T, path string) (wasOpened func() bool) {
+	t.Helper()
+	events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	box.Must(t, err)
+	t.Cleanup(func() { _ = unix.Close(events) })
+	if _, err := unix.InotifyAddWatch(events, path, unix.IN_OPEN); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	return func() bool {
+		n, _ := unix.Read(events, make([]byte, 4096))
+		return n > 0
+	}
+}
+
+func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
+	t.Parallel()
+	b := layOut(t, drill.Options{Managers: 1})
+	m := b.Members[0]
+	script := kit.WriteFileMode(t, filepath.Join(m.JobsDir(), "rare.sh"), "#!/bin/sh\n", 0o755)
+	job := kit.WriteFile(t, filepath.Join(m.JobsDir(), "rare.toml"), "cron = '0 4 29 2 *'\n[command]\nrun = ['./rare.sh']\n")
+	b.Up()
+	ask := func() {
+		for _, path := range []string{"/cluster", "/cluster/config", "/metrics", "/cluster/members/" + m.ID + "/logs"} {
+			if status, _, err := box.HTTP(t.Context(), http.MethodGet, m.API+path); status != http.StatusOK {
+				t.Fatalf("%s: got the status %d, %v", path, status, err)
+			}
+		}
+	}
+	const longestPoll = 6 * time.Second
+	time.Sleep(memo.SettleTime + 2*longestPoll)
+	ask()
+
+	settings, err := config.Load(m.Home)
+	box.Must(t, err)
+	opened := map[string]func() bool{}
+	for _, path := range []string{
+		filepath.Join(m.Home, "config.toml"), settings.Node.ConfigDir + "/config.ini", script, job,
+	} {
+		opened[path] = watchOpens(t, path)
+	}
+	time.Sleep(longestPoll)
+	ask()
+	for path, wasOpened := range opened {
+		if wasOpened() {
+			t.Errorf("%s was opened again", path)
+		}
+	}
+}
