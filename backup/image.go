@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/durable"
+	"roundtable/internal/writeback"
 )
 
 // Image makes a point-in-time copy of the source, which Backup can read after writes to the source resume. The files in
@@ -129,7 +130,7 @@ func setTime(f *sourceFile, to string) error {
 	return os.Chtimes(to, at, at)
 }
 
-// syncChunk is how many bytes are copied between syncs. Larger chunks would delay all other writes, including raft's.
+// syncChunk is how many bytes are copied before they are synced, and so can leave the page cache.
 const syncChunk = 64 << 20
 
 // copyData copies everything but the holes into an empty file.
@@ -167,7 +168,7 @@ func copyChunk(ctx context.Context, out, in *os.File, offset, n int64) error {
 	if err := errors.Join(ierr, oerr); err != nil {
 		return err
 	}
-	if _, err := io.CopyN(out, in, n); err != nil { // copies within the kernel, if possible
+	if err := writeback.To(out).CopyN(in, int(n)); err != nil {
 		return err
 	}
 	if err := out.Sync(); err != nil {

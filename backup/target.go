@@ -12,11 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
+	"roundtable/internal/writeback"
 )
 
 // target caches the file that one goroutine of a restore is writing. Segments of one file mostly arrive together.
 type target struct {
 	open   *os.File
+	writer *writeback.Writer // for open
 	index  uint32
 	buffer []byte
 }
@@ -25,12 +27,18 @@ func (t *target) fileAt(s *restorer, index uint32) (*os.File, error) {
 	if t.open != nil && t.index == index {
 		return t.open, nil
 	}
+	if t.open != nil {
+		if err := t.writer.Flush(); err != nil {
+			return nil, err
+		}
+	}
 	t.close()
 	f, err := s.root.OpenFile(s.m.Files[index].Path, os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return nil, err
 	}
 	t.open = f
+	t.writer = writeback.To(f)
 	t.index = index
 	return f, nil
 }
@@ -82,13 +90,12 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 	if err := s.space.checkRoom(int64(len(segment))); err != nil {
 		return err
 	}
-	f, err := h.target.fileAt(s, p.file)
-	if err != nil {
+	if _, err := h.target.fileAt(s, p.file); err != nil {
 		return err
 	}
 	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
 	if s.resuming {
-		if err := punch(f, off, n); err != nil {
+		if err := h.target.punch(off, n); err != nil {
 			return err
 		}
 	}
@@ -103,7 +110,7 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 		for n < len(segment) && !allZero(segment[n:min(n+page, len(segment))]) {
 			n = min(n+page, len(segment))
 		}
-		if _, err := f.WriteAt(segment[:n], off); err != nil {
+		if _, err := h.target.writer.WriteAt(segment[:n], off); err != nil {
 			return err
 		}
 		segment = segment[n:]
@@ -117,22 +124,21 @@ func (s *restorer) punchIfHole(ctx context.Context, t *target, p segmentRef) err
 	if !p.hole() {
 		return nil
 	}
-	f, err := t.fileAt(s, p.file)
-	if err != nil || ctx.Err() != nil {
+	if _, err := t.fileAt(s, p.file); err != nil || ctx.Err() != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
 	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
-	return punch(f, off, n)
+	return t.punch(off, n)
 }
 
-// punch punches a hole, or writes zeros if the file system does not support holes.
-func punch(f *os.File, off, n int64) error {
-	err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)
+// punch punches a hole into the open file, or writes zeros if the file system does not support holes.
+func (t *target) punch(off, n int64) error {
+	err := unix.Fallocate(int(t.open.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)
 	if !errors.Is(err, syscall.EOPNOTSUPP) && !errors.Is(err, syscall.ENOSYS) {
 		return err
 	}
 	for zero := make([]byte, min(n, readBatch)); n > 0; {
-		k, err := f.WriteAt(zero[:min(n, int64(len(zero)))], off)
+		k, err := t.writer.WriteAt(zero[:min(n, int64(len(zero)))], off)
 		if err != nil {
 			return err
 		}

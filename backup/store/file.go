@@ -23,6 +23,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/internal/stuck"
+	"roundtable/internal/writeback"
 )
 
 // unfinishedDir is the store's subfolder for files being written. They are renamed once complete and synced. Each
@@ -119,12 +120,13 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 	}()
 	_ = file.TryLock(fsutil.Exclusive) // if locks are unsupported, sweep uses the file's age
 	limiter := f.limits.upload()
+	to := writeback.To(temp)
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
 		if err := waitForQuota(ctx, limiter, n); err != nil {
 			return err
 		}
-		if _, err := file.Write(rest[:n]); err != nil {
+		if _, err := to.Write(rest[:n]); err != nil {
 			return err
 		}
 		noteProgress(ctx)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/durable"
+	"roundtable/internal/writeback"
 )
 
 // The files of a download. The partial file survives if the process is killed; the metadata file next to it
@@ -268,6 +269,7 @@ func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 	if _, err := to.Seek(have, io.SeekStart); err != nil {
 		return Broken(f.partPath(), err)
 	}
+	part := writeback.To(to)
 	buffer := make([]byte, chunkSize)
 	for at := have; ; {
 		k, err := body.Read(buffer)
@@ -284,7 +286,7 @@ func (f *fetch) write(body io.Reader, n metadata, have int64) error {
 					return err
 				}
 			}
-			if _, err := to.Write(buffer[:k]); err != nil {
+			if _, err := part.Write(buffer[:k]); err != nil {
 				return Broken(f.partPath(), err)
 			}
 			if at/chunkSize != was/chunkSize {

@@ -11,6 +11,7 @@ import (
 	"roundtable/internal/download"
 	"roundtable/internal/hint"
 	"roundtable/internal/inflate"
+	"roundtable/internal/writeback"
 )
 
 const (
@@ -109,6 +110,7 @@ func (t *Transfer) ReserveSpace(bytes int64) error {
 func CopySparse(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(bytes int64) error) error {
 	buffer := make([]byte, sparseBlockSize)
 	zeros := make([]byte, sparseBlockSize)
+	to := writeback.To(f)
 	for at := int64(0); ; {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -118,7 +120,7 @@ func CopySparse(ctx context.Context, f *os.File, r io.Reader, reserveSpace func(
 			if err := reserveSpace(int64(n)); err != nil {
 				return err
 			}
-			if _, err := f.WriteAt(buffer[:n], at); err != nil {
+			if _, err := to.WriteAt(buffer[:n], at); err != nil {
 				return err
 			}
 		}

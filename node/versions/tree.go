@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"roundtable/internal/textutil"
+	"roundtable/internal/writeback"
 )
 
 // Limits for names, in bytes.
@@ -261,7 +262,7 @@ func (t *tree) file(name string, e entry) (err error) {
 			err = cmp.Or(err, f.Close())
 			t.step("unpack a file")
 		}()
-		to = f
+		to = writeback.To(f)
 	}
 	buffer := make([]byte, 128<<10)
 	for {

@@ -15,6 +15,7 @@ import (
 	"roundtable/chain/nodeargs"
 	"roundtable/internal/clock"
 	"roundtable/internal/hint"
+	"roundtable/internal/writeback"
 	"roundtable/node"
 	"roundtable/node/nodelog"
 	"roundtable/node/trial"
@@ -152,7 +153,7 @@ func (p *process) awaitChainID(ctx context.Context, dir string) error {
 	}
 	copied := make(chan error, 1)
 	go func() {
-		_, err := io.Copy(p.spool, p)
+		_, err := io.Copy(writeback.To(p.spool), p)
 		copied <- err
 	}()
 	p.chainID = ""

@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/difference"
 	"roundtable/internal/durable"
 	"roundtable/internal/hint"
+	"roundtable/internal/writeback"
 )
 
 // Input opens a file to be copied into a home.
@@ -113,7 +114,7 @@ func writeTemp(path string, source io.Reader) (sum []byte, err error) {
 		return nil, err
 	}
 	digest := sha256.New()
-	_, err = io.Copy(io.MultiWriter(temp, digest), source)
+	_, err = io.Copy(io.MultiWriter(writeback.To(temp), digest), source)
 	return digest.Sum(nil), errors.Join(err, temp.Sync(), temp.Close())
 }
 

@@ -23,6 +23,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/internal/durable"
 	"roundtable/internal/notify"
+	"roundtable/internal/writeback"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
@@ -177,6 +178,10 @@ func (a *Archive) write(b *block.Block, m marks) error {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", block.ErrTooLarge, len(payload), dbin.MaxPayload)
 	}
 	e, err := a.journal.append(b.Header, payload, m)
+	if errors.Is(err, writeback.ErrLost) {
+		a.failed = fmt.Errorf("%w: %w", ErrReopen, err)
+		return a.failed
+	}
 	if err != nil {
 		return fmt.Errorf("cannot save block %d: %w", b.Number(), err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"roundtable/internal/durable"
+	"roundtable/internal/writeback"
 	"roundtable/node/reader/internal/block"
 )
 
@@ -50,7 +51,8 @@ type journal struct {
 	segmentSize int64 // a new segment starts once this size is reached
 
 	end  position
-	file *os.File // the segment containing end; nil until it is written to
+	file *os.File          // the segment containing end; nil until it is written to
+	to   *writeback.Writer // for file
 }
 
 func (j *journal) path(segment uint64) string {
@@ -85,6 +87,7 @@ func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error
 			return nil, err
 		}
 		j.file = file
+		j.to = writeback.To(file)
 	}
 	e := &entry{Header: h, at: j.end, size: uint32(len(payload)), marks: m, added: time.Now()}
 	header, err := binary.Append(make([]byte, 0, headerSize), binary.BigEndian, &recordHeader{
@@ -95,15 +98,19 @@ func (j *journal) append(h block.Header, payload []byte, m marks) (*entry, error
 		return nil, err
 	}
 	header = binary.BigEndian.AppendUint32(header, crc32.Checksum(header, castagnoli))
-	if _, err = j.file.WriteAt(header, e.at.Offset); err == nil {
-		_, err = j.file.WriteAt(payload, e.at.Offset+int64(headerSize))
+	if _, err = j.to.WriteAt(header, e.at.Offset); err == nil {
+		_, err = j.to.WriteAt(payload, e.at.Offset+int64(headerSize))
+	}
+	endsSegment := j.after(e).Segment != e.at.Segment
+	if err == nil && endsSegment {
+		err = j.to.Flush()
 	}
 	if err != nil {
 		_ = j.file.Truncate(e.at.Offset) // only to free the space; the next record overwrites any leftovers
 		return nil, err
 	}
 	j.end = j.after(e)
-	if j.end.Segment != e.at.Segment {
+	if endsSegment {
 		j.close()
 	}
 	return e, nil

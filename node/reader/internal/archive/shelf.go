@@ -207,7 +207,7 @@ func (s *shelf) drop(b *cachedBundle) {
 	}
 	b.idleElem = s.idle.PushBack(b)
 	s.idleSize += b.size
-	// Discard an overflow file before the kernel flushes it to disk. But keep a bundle that can never fit in memory;
+	// Discard an overflow file, which only takes disk space now. But keep a bundle that can never fit in memory;
 	// otherwise reading each of its blocks would require another download.
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)

@@ -13,6 +13,7 @@ import (
 
 	"roundtable/internal/durable"
 	"roundtable/internal/logkey"
+	"roundtable/internal/writeback"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
@@ -97,7 +98,7 @@ func (s *spool) write(base uint32, fill func(io.Writer) error) (_ spooled, err e
 			_ = os.Remove(file.Name())
 		}
 	}()
-	if err := fill(file); err != nil {
+	if err := fill(writeback.To(file)); err != nil {
 		return spooled{}, err
 	}
 	if err := file.Sync(); err != nil {

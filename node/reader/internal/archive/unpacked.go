@@ -7,6 +7,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"roundtable/internal/writeback"
 	"roundtable/node/reader/internal/block"
 )
 
@@ -16,10 +17,11 @@ type unpacked struct {
 	dir     string
 	reserve func(size int) bool // reserves memory
 
-	blocks   []*unpackedBlock // not empty once fill has succeeded
-	size     int              // total compressed size
-	reserved int
-	overflow *os.File // unlinked file for blocks that did not fit in memory; usually nil
+	blocks     []*unpackedBlock // not empty once fill has succeeded
+	size       int              // total compressed size
+	reserved   int
+	overflow   *os.File // unlinked file for blocks that did not fit in memory; usually nil
+	toOverflow *writeback.Writer
 }
 
 type unpackedBlock struct {
@@ -56,8 +58,9 @@ func (u *unpacked) spill(data []byte, offset int) (err error) {
 		if u.overflow, err = createUnnamed(u.dir); err != nil {
 			return err
 		}
+		u.toOverflow = writeback.To(u.overflow)
 	}
-	_, err = u.overflow.WriteAt(data, int64(offset))
+	_, err = u.toOverflow.WriteAt(data, int64(offset))
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"roundtable/internal/durable"
+	"roundtable/internal/writeback"
 	"roundtable/node/reader/internal/deepmind"
 )
 
@@ -73,7 +74,8 @@ func (a *abiFile) save(decoder *deepmind.Decoder) ([]byte, error) {
 	defer file.Close()
 	var state bytes.Buffer
 	before := a.Size
-	if err := decoder.Save(&state, io.MultiWriter(io.NewOffsetWriter(file, before), &a.abiExtent), a.catalog); err != nil {
+	end := io.NewOffsetWriter(writeback.To(file), before)
+	if err := decoder.Save(&state, io.MultiWriter(end, &a.abiExtent), a.catalog); err != nil {
 		return nil, err
 	}
 	if a.Size > before {
