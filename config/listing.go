@@ -33,14 +33,14 @@ func (c *Config) Listing() string {
 func (c *Config) listingValue(f field) string {
 	switch f.value.Interface().(type) {
 	case bool, int, Duration, Size:
-		return c.formatValue(f.key)
+		return f.format()
 	}
 	if f.value.IsZero() {
 		return "(not set)"
 	}
 	switch value := f.value.String(); {
 	case f.secret == notSecret:
-		return c.formatValue(f.key)
+		return f.format()
 	case f.secret != secretFile && f.secret != secretInURL && f.secret != secretInCommand:
 	case c.isKnownPath(f.key, value), f.secret == secretInURL && relativeName.MatchString(value):
 		return strconv.Quote(value)
