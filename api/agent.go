@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/internal/netutil"
+	"roundtable/internal/pace"
 )
 
 // Limits of HAProxy's agent-check.
@@ -35,6 +36,7 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 	defer handlers.Wait()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	slots := make(chan struct{}, maxAgentConns)
+	place := pace.NewPlace()
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -47,7 +49,7 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 		case slots <- struct{}{}:
 			handlers.Go(func() {
 				defer func() { <-slots }()
-				s.serveAgentConn(conn, role)
+				s.serveAgentConn(ctx, conn, role, place)
 			})
 		default:
 			_ = conn.Close()
@@ -83,10 +85,15 @@ func readCheckerQuery(conn net.Conn) bool {
 	return slices.Contains(query[:n], '|')
 }
 
-func (s *Server) serveAgentConn(conn net.Conn, check string) {
+func (s *Server) serveAgentConn(ctx context.Context, conn net.Conn, check string, place pace.Place) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(agentTimeout))
+	leave, err := s.anonymousLane.Enter(ctx, place)
+	if err != nil {
+		return
+	}
 	line := s.agentLine(check)
+	leave()
 	if line != "up" && readCheckerQuery(conn) {
 		line = map[bool]string{true: "up", false: "down"}[line == fullWeight]
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -238,8 +239,10 @@ func TestCredentialsAreForwardedOnlyWithoutTLS(t *testing.T) {
 		seen = r.Header.Get("Authorization")
 		return nil, errors.New("no network here")
 	})}
+	r := &Request{Request: httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil), server: s}
+	r.Header.Set("Authorization", "Bearer x")
 	for url, want := range map[string]string{"http://b:1": "Bearer x", "https://b:1": ""} {
-		if _, err := getFromMember(t.Context(), &s.cfg, url, "/cluster/raft", "Bearer x"); err == nil || seen != want {
+		if _, err := r.getFromMember(url, "/cluster/raft", memberTimeout); err == nil || seen != want {
 			t.Errorf("%s: %q, %v", url, seen, err)
 		}
 	}

@@ -135,7 +135,7 @@ func (r *Request) templateListsOf(m fsm.Member) []string {
 	if m.ID == s.cfg.Self {
 		return s.cfg.Local().TemplateLists
 	}
-	text, err := getFromMember(r.Context(), &s.cfg, m.API, "/cluster/config", r.Header.Get("Authorization"))
+	text, err := r.getFromMember(m.API, "/cluster/config", memberTimeout)
 	if err != nil {
 		return nil
 	}

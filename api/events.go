@@ -16,6 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/clock"
+	"roundtable/internal/pace"
 )
 
 // Limits of event streams.
@@ -35,6 +36,8 @@ type streams struct {
 	mu        sync.Mutex
 	total     int
 	perClient map[string]int
+
+	queue pace.Queue // each change of the state wakes them all
 }
 
 func (s *streams) acquire(client string) (release func(), err error) {
@@ -125,6 +128,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 		case <-keepAlive.C:
 			e.pending.WriteString(": still here\n\n")
 		}
+		s.streams.queue.Yield()
 		if client, err := s.identify(r.Request); err != nil || client != r.client {
 			return nil // its token was revoked or has expired
 		}

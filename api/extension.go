@@ -34,12 +34,13 @@ type Route struct {
 	Peers  bool      // members may call it on a client's behalf, regardless of Role; see Request.GetFromMember
 	Query  []string  // the accepted parameters
 	Body   bool      // the route accepts a JSON object; see Request.Decode
+	Cached bool      // the response depends only on the URL, the role, the state, the reports and the time
 	Handle Handler
 
 	stream func(http.ResponseWriter, *Request) error // replaces Handle if the route writes its own response
 }
 
-// Handler serves a request. It may block until the request's context is done, for example for long polling. A
+// Handler serves a request. It may block until the request's context is done, a GET only in Request.Await. A
 // *wire.Error is sent unchanged and an *fsm.Refusal as 409; an unknown error is logged and sent as 500, without its
 // text.
 type Handler func(*Request) (Response, error)

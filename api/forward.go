@@ -28,7 +28,7 @@ func (r *Request) forwardToLeader() (Response, bool) {
 	if !known || id == s.cfg.Self || r.Forwarded() {
 		return Response{}, false
 	}
-	text, err := getFromMember(r.Context(), &s.cfg, leader.API, r.URL.EscapedPath(), r.Header.Get("Authorization"))
+	text, err := r.getFromMember(leader.API, r.URL.EscapedPath(), memberTimeout)
 	if err != nil {
 		s.cfg.Log.Debug("cannot forward to the leader; responding locally", "leader", id, logkey.Err, err)
 		return Response{}, false
@@ -59,7 +59,7 @@ func (e StatusError) Error() string {
 
 // GetFromMember forwards r, a GET, to another member's API and decodes the response. It is safe for concurrent use.
 func (r *Request) GetFromMember(api string, timeout time.Duration, into any) error {
-	text, err := getWithin(r.Context(), timeout, &r.server.cfg, api, r.URL.RequestURI(), r.Header.Get("Authorization"))
+	text, err := r.getFromMember(api, r.URL.RequestURI(), timeout)
 	if err != nil {
 		return err
 	}
@@ -68,19 +68,17 @@ func (r *Request) GetFromMember(api string, timeout time.Duration, into any) err
 
 // getFromMember sends a GET to another member. It authenticates with this member's certificate or, in a loopback
 // cluster without TLS, with the client's credentials.
-func getFromMember(ctx context.Context, cfg *Config, api, path, credentials string) ([]byte, error) {
-	return getWithin(ctx, memberTimeout, cfg, api, path, credentials)
-}
-
-func getWithin(ctx context.Context, timeout time.Duration, cfg *Config, api, path, credentials string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (r *Request) getFromMember(api, path string, timeout time.Duration) ([]byte, error) {
+	r.leaveLane()
+	cfg := &r.server.cfg
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(api, "/")+path, nil)
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set(viaHeader, "1.1 "+cfg.Self)
-	if credentials != "" && req.URL.Scheme == "http" {
+	if credentials := r.Header.Get("Authorization"); credentials != "" && req.URL.Scheme == "http" {
 		req.Header.Set("Authorization", credentials)
 	}
 	resp, err := cfg.Client.Do(req)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"roundtable/api/wire"
+	"roundtable/internal/pace"
 	"roundtable/internal/security"
 )
 
@@ -31,7 +32,11 @@ const (
 	maxConnectionsPerClient = 256
 )
 
-type limiter struct{ reads, changes, work, failures, handshakes *rate.Limiter }
+type limiter struct {
+	reads, changes, work, failures, handshakes *rate.Limiter
+
+	place pace.Place
+}
 
 // limiters holds the rate limiters of recent clients in two generations. When the young generation is full it replaces
 // the old one. A client in neither gets a new limiter.
@@ -52,6 +57,7 @@ func (ls *limiters) of(client string) *limiter {
 			rate.NewLimiter(readRate, readBurst), rate.NewLimiter(changeRate, changeBurst),
 			rate.NewLimiter(workRate, workBurst),
 			rate.NewLimiter(failureRate, failureBurst), rate.NewLimiter(handshakeRate, handshakeBurst),
+			pace.NewPlace(),
 		}
 	}
 	if ls.young == nil || len(ls.young) >= maxLimiters/2 {

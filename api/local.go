@@ -8,7 +8,7 @@ import (
 
 // GetLocal serves a GET of another path on this member, with the client's permissions, and returns the response body.
 func (r *Request) GetLocal(path string) ([]byte, error) {
-	get := r.Clone(r.Context())
+	get := r.Clone(withinLane(r.Context()))
 	get.Method = http.MethodGet
 	get.URL = &url.URL{Path: path}
 	get.RequestURI = path

@@ -42,6 +42,10 @@ func (s *Server) registerMetrics() error {
 }
 
 func (s *Server) getMetrics(w http.ResponseWriter, r *Request) error {
+	if err := r.enterLane(); err != nil {
+		return err
+	}
+	defer r.leaveLane()
 	setWriteDeadline(w, scrapeWriteTimeout)
 	s.scrape.ServeHTTP(w, r.Request)
 	return nil

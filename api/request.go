@@ -21,6 +21,8 @@ type Request struct {
 	*http.Request
 	server *Server
 	client Identity
+
+	leave func() // see leaveLane; nil unless the request has entered a lane
 }
 
 // ChangeFunc makes a change, waits until this member has applied it, and returns its log index, which is also an

@@ -83,6 +83,9 @@ func (s *Server) crossOrigin(r *http.Request, message, hint string) error {
 
 // serve wraps a route's handler with the checks that all requests go through.
 func (s *Server) serve(rt Route) echo.HandlerFunc {
+	if rt.Cached {
+		rt.Handle = s.cached(rt.Handle)
+	}
 	return func(c echo.Context) (err error) {
 		defer func() {
 			if p := recover(); p != nil {
@@ -113,7 +116,7 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 		if rt.stream != nil {
 			return rt.stream(w, r)
 		}
-		resp, err := rt.Handle(r)
+		resp, err := rt.respond(r)
 		if err != nil {
 			return err
 		}

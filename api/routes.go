@@ -14,14 +14,15 @@ const anyQuery = "*"
 // builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml
 // and testdata/access.txt.
 func (s *Server) builtInRoutes() []Route {
-	round := s.cached(func(v *status.Snapshot) any { return v.RoundDetails() })
-	lease := s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })
+	round := s.showing(func(v *status.Snapshot) any { return v.RoundDetails() })
+	lease := s.showing(func(v *status.Snapshot) any { return v.LeaseDetails() })
+	history := s.aging(s.getHistory, (*fsm.State).HistoryCompleteSince)
 	return append([]Route{
-		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
-		get("/cluster/round", wire.Read, s.aging(round, (*fsm.State).HoursCompleteSince)),
-		get("/cluster/report", wire.Read, s.getReport, "month", "from", "to"),
-		get("/cluster/history", wire.Read, s.aging(s.getHistory, (*fsm.State).HistoryCompleteSince), "limit", "incidents"),
-		get("/cluster/timeline", wire.Read, s.aging(s.getTimeline, (*fsm.State).HistoryCompleteSince), "limit"),
+		getCached("/cluster", wire.Read, s.showing(func(v *status.Snapshot) any { return s.status.Overview(v) })),
+		getCached("/cluster/round", wire.Read, s.aging(round, (*fsm.State).HoursCompleteSince)),
+		getCached("/cluster/report", wire.Read, s.getReport, "month", "from", "to"),
+		getCached("/cluster/history", wire.Read, history, "limit", "incidents"),
+		getCached("/cluster/timeline", wire.Read, s.aging(s.getTimeline, (*fsm.State).HistoryCompleteSince), "limit"),
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
 		get("/cluster/config", wire.Read, s.getConfig),
 		patch("/cluster/config", wire.Admin, s.patchConfig, ConfirmParameter),
@@ -29,7 +30,7 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/version", wire.Read, s.getClusterVersion),
 		postWithoutBody("/cluster/version/finalize", wire.Admin, s.postFinalize),
 
-		get("/cluster/lease", wire.Read, s.aging(lease, (*fsm.State).LeasesCompleteSince)),
+		getCached("/cluster/lease", wire.Read, s.aging(lease, (*fsm.State).LeasesCompleteSince)),
 		post("/cluster/handoff", wire.Operate, s.postHandoff, "wait"),
 		post("/cluster/takeover", wire.Operate, s.postTakeover),
 		post("/cluster/yield", wire.Operate, s.postYield),
@@ -44,7 +45,7 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/raft", wire.Read, s.getRaft, "all"),
 		post("/cluster/leader/transfer", wire.Operate, s.postTransfer),
 
-		get("/cluster/members", wire.Read, s.cached(func(v *status.Snapshot) any { return v.Members() })),
+		getCached("/cluster/members", wire.Read, s.showing(func(v *status.Snapshot) any { return v.Members() })),
 		get("/cluster/members/:id", wire.Read, s.getMember),
 		patch("/cluster/members/:id", wire.Operate, s.patchMember), // the field "voter" requires Admin
 		del("/cluster/members/:id", wire.Admin, s.deleteMember),
@@ -75,6 +76,10 @@ func (s *Server) builtInRoutes() []Route {
 
 func get(path string, role wire.Role, h Handler, query ...string) Route {
 	return Route{Method: http.MethodGet, Path: path, Role: role, Query: query, Handle: h}
+}
+
+func getCached(path string, role wire.Role, h Handler, query ...string) Route {
+	return Route{Method: http.MethodGet, Path: path, Role: role, Query: query, Cached: true, Handle: h}
 }
 
 func post(path string, role wire.Role, h Handler, query ...string) Route {

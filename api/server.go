@@ -21,6 +21,7 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/metrics"
 	"roundtable/internal/netutil"
+	"roundtable/internal/pace"
 )
 
 // Limits of one request.
@@ -51,6 +52,8 @@ type Server struct {
 	limiters      limiters
 	connections   connections
 	streams       streams
+	tokenLane     *pace.Lane // see lane.go
+	anonymousLane *pace.Lane
 	refusals      metrics.Tally
 	requests      requestCounters
 	transfers     resultCache[wire.LeaderMoved]
@@ -67,6 +70,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg.withDefaults(), status: cfg.Status, registry: prometheus.NewRegistry(),
+		tokenLane: pace.NewLane(), anonymousLane: pace.NewLane(),
 		joinAlarms:  rate.NewLimiter(rate.Every(joinAlarmInterval), 1),
 		connections: connections{clientOf: map[net.Conn]string{}, perClient: map[string]int{}},
 	}
@@ -137,7 +141,7 @@ func (s *Server) Drain() { s.stopping.Store(true) }
 // clean shutdown.
 //
 // Clients of a listener from ListenLocal need no token. A TLS listener must verify any certificate that a client
-// presents (security.CertManager.API).
+// presents (security.CertManager.API). Below its TLS, a port needs a pace.Listener, or requests can delay signing.
 func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	srv := &http.Server{
 		Handler: s, MaxHeaderBytes: maxHeader,

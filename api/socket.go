@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"roundtable/internal/hint"
+	"roundtable/internal/pace"
 )
 
 // ListenLocal listens on a manager's local socket. A client that can open it owns the manager's home, and so needs no
@@ -30,7 +31,7 @@ func ListenLocal(path string) (net.Listener, error) {
 	if err := os.Chmod(path, 0o600); err != nil { // withLocalUser rejects other users who connect before this
 		return nil, fmt.Errorf("api: local socket: %w", errors.Join(err, l.Close()))
 	}
-	return l, nil
+	return pace.Listener(l), nil
 }
 
 type localUserKey struct{}
@@ -44,6 +45,9 @@ func localUser(r *http.Request) (uid uint32, ok bool) {
 // withLocalUser records the uid of a unix socket's client, and closes the connection unless the client is root or this
 // process's user.
 func withLocalUser(ctx context.Context, c net.Conn) context.Context {
+	if paced, ok := c.(*pace.Conn); ok {
+		c = paced.Conn
+	}
 	u, ok := c.(*net.UnixConn)
 	if !ok {
 		return ctx

@@ -9,6 +9,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/pace"
 	"roundtable/jobs/action"
 	"roundtable/jobs/runner"
 )
@@ -35,8 +36,9 @@ type server struct {
 	control api.Control
 	now     func() time.Time
 
-	polls chan struct{} // one element for each claim in progress
-	pacer pacer
+	polls   chan struct{} // one element for each claim in progress
+	wakeups pace.Queue    // each change of the state wakes all claims
+	pacer   pacer
 }
 
 // Routes returns the routes of jobs and workers. It uses c's Self, Cluster, Control and Now.
@@ -49,9 +51,9 @@ func Routes(c api.Config, cfg RoutesConfig) []api.Route {
 	wait := []string{"wait"}
 	confirm := []string{api.ConfirmParameter}
 	return []api.Route{
-		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Handle: s.list},
+		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Cached: true, Handle: s.list},
 		{Method: get, Path: job, Role: wire.Read, Handle: s.show},
-		{Method: get, Path: job + "/items", Role: wire.Read, Handle: s.items},
+		{Method: get, Path: job + "/items", Role: wire.Read, Cached: true, Handle: s.items},
 		// Output may contain anything, so the read role, which dashboards use, is not enough.
 		{
 			Method: get, Path: job + "/logs", Role: wire.Operate, Peers: true,

@@ -111,6 +111,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 	began := time.Now()
 	p := &longPoll{server: s, claimant: c, wait: wait, began: began, leaderSeen: began}
 	for ctx.Err() == nil {
+		s.wakeups.Yield()
 		state, changed := s.cluster.View()
 		if err := r.Recheck(); err != nil {
 			return nil, err

@@ -46,7 +46,7 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	j, err := findJob(state, id)
 	if err == nil {
 		v := visibleTo(r, jobView(state, s.cluster.Peers(), j, s.now()))
-		s.addBlockRange(r.Context(), j, v.Firing)
+		s.addBlockRange(r, j, v.Firing)
 		return api.Response{Body: v, Omitted: wire.Omitted{Before: wire.FormatMillis(j.ResultsCompleteSince())}}, nil
 	}
 	if refused := refusedFilesOf(state, id); len(refused) > 0 {
@@ -59,17 +59,19 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 
 // addBlockRange asks the local node for the block range in which a run may have taken effect. On failure, the range
 // stays unknown.
-func (s *server) addBlockRange(ctx context.Context, j fsm.Job, v *wire.JobFiring) {
+func (s *server) addBlockRange(r *api.Request, j fsm.Job, v *wire.JobFiring) {
 	if v == nil || v.Span == (wire.JobSpan{}) || s.SpanOfDoubt == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
 	defer cancel()
-	if span, err := s.SpanOfDoubt(ctx, j); err == nil {
-		v.Span.Since = wire.FormatMillis(span.Since)
-		v.Span.From = span.First
-		v.Span.To = span.Last
-	}
+	r.Await(func() {
+		if span, err := s.SpanOfDoubt(ctx, j); err == nil {
+			v.Span.Since = wire.FormatMillis(span.Since)
+			v.Span.From = span.First
+			v.Span.To = span.Last
+		}
+	})
 }
 
 func (s *server) items(r *api.Request) (api.Response, error) {

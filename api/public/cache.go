@@ -181,7 +181,7 @@ func (s *Server) fetch(ctx context.Context, q query) (response, error) {
 	if err != nil || resp.length > maxEntrySize {
 		return resp, err
 	}
-	body := resp.body
+	body := bytes.Clone(resp.body) // its buffer may be much larger
 	if resp.stream != nil {
 		if body, err = io.ReadAll(io.LimitReader(resp.stream, maxEntrySize+1)); err == nil && len(body) > maxEntrySize {
 			// Hide WriteTo, which would give a slow client a single deadline for the whole buffer.

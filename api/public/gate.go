@@ -17,7 +17,7 @@ const notSynced = "the node is not synced yet"
 // pollInterval is how often the settings are reread.
 const pollInterval = time.Second
 
-// watch keeps the gate and the settings up to date until ctx is done.
+// watch keeps the gate and the settings up to date, and closes old connections to nodes, until ctx is done.
 func (s *Server) watch(ctx context.Context) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -26,6 +26,7 @@ func (s *Server) watch(ctx context.Context) {
 		case <-s.refreshGate():
 		case <-tick.C:
 			s.configure(s.cfg.Settings())
+			s.relay.upstreams.closeIdle(nodeIdleTimeout)
 		case <-ctx.Done():
 			s.setClosed("this manager is stopping")
 			return

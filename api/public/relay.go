@@ -1,11 +1,9 @@
 package public
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,10 +22,8 @@ const (
 )
 
 const (
-	dialTimeout     = time.Second
-	nodeIdleTimeout = 30 * time.Second
-	avoidDuration   = 10 * time.Second // after a failure, a member is tried last for this long
-	maxQueueTime    = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
+	avoidDuration = 10 * time.Second // after a failure, a member is tried last for this long
+	maxQueueTime  = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
 	// permitReleaseDelay is how long a request holds relay.permits while waiting only for its client or for finality.
 	permitReleaseDelay = time.Second
 )
@@ -37,7 +33,7 @@ var errClosed = errors.New("no node is ready")
 // relay sends queries to the local node, or to another member if the node is not ready, fails or is producing.
 type relay struct {
 	server    *Server
-	transport *http.Transport
+	upstreams upstreams
 	permits   chan struct{} // semaphore for requests to the local node
 	queuedAt  atomic.Int64  // when the request that last got a permit joined the queue, in Unix ns
 	active    atomic.Int64  // requests in progress at the node, including unread responses
@@ -49,12 +45,7 @@ type relay struct {
 func newRelay(s *Server) *relay {
 	return &relay{
 		server: s, failedAt: map[string]time.Time{}, permits: make(chan struct{}, s.cfg.Requests),
-		transport: &http.Transport{ // ignores proxy environment variables
-			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
-			MaxIdleConnsPerHost: s.cfg.Requests,
-			IdleConnTimeout:     nodeIdleTimeout,
-			DisableCompression:  true,
-		},
+		upstreams: upstreams{maxIdle: s.cfg.Requests, idle: map[string][]*upstreamConn{}},
 	}
 }
 
@@ -143,19 +134,32 @@ func (r *relay) congested() bool {
 	return len(r.permits) == cap(r.permits) && time.Since(time.Unix(0, r.queuedAt.Load())) > maxQueueTime
 }
 
-func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
-	queuedAt := time.Now()
+// awaitPermit takes one of r.permits.
+func (r *relay) awaitPermit(ctx context.Context, deadline time.Time) error {
+	select {
+	case r.permits <- struct{}{}: // usually one is free, and that needs no timer
+		return nil
+	default:
+	}
 	select {
 	case r.permits <- struct{}{}:
+		return nil
 	case <-ctx.Done():
-		return response{}, ctx.Err()
-	case <-time.After(q.deadline.Sub(queuedAt)):
-		return response{}, context.DeadlineExceeded
+		return ctx.Err()
+	case <-time.After(time.Until(deadline)):
+		return context.DeadlineExceeded
+	}
+}
+
+func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
+	queuedAt := time.Now()
+	if err := r.awaitPermit(ctx, q.deadline); err != nil {
+		return response{}, err
 	}
 	r.queuedAt.Store(queuedAt.UnixNano())
 	r.active.Add(1)
 	release := sync.OnceFunc(func() { <-r.permits })
-	if q.waitsForFinality() && !r.server.hasSigningKey() {
+	if !r.server.hasSigningKey() && q.waitsForFinality() {
 		defer time.AfterFunc(permitReleaseDelay, release).Stop()
 	}
 	resp, err := r.post(ctx, q, r.server.cfg.Node)
@@ -169,30 +173,15 @@ func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
 	return resp, err
 }
 
-func (r *relay) post(ctx context.Context, q query, addr string) (resp response, err error) {
-	ctx, cancel := context.WithDeadline(ctx, q.deadline)
-	defer resp.whenDone(cancel)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+q.path, bytes.NewReader(q.body))
-	if err != nil {
-		return resp, err
-	}
-	req.Header.Set("Content-Type", jsonType)
-	if q.read {
-		req.Header["Idempotency-Key"] = nil // not sent; it lets the transport repeat the request on a broken connection
-	}
+func (r *relay) post(ctx context.Context, q query, addr string) (response, error) {
+	header := ""
 	if addr != r.server.cfg.Node {
-		req.Header.Set(forwardedHeader, r.server.cfg.Self)
+		header = forwardedHeader + ": " + r.server.cfg.Self + "\r\n"
 		if q.shed {
-			req.Header.Set(shedHeader, "true")
+			header += shedHeader + ": true\r\n"
 		}
 	}
-	upstream, err := r.transport.RoundTrip(req)
-	if err != nil {
-		return resp, err
-	}
-	resp, err = newResponse(upstream)
-	resp.whenDone(func() { _ = upstream.Body.Close() })
-	return resp, err
+	return r.upstreams.post(ctx, q, addr, header)
 }
 
 func (r *relay) recordFailure(addr string) {

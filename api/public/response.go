@@ -3,11 +3,13 @@ package public
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
+	"slices"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -16,6 +18,7 @@ const (
 	// maxBufferedResponse is the size up to which a response is buffered, so that another member can take over if it is
 	// truncated.
 	maxBufferedResponse = 256 << 10
+	streamBufferSize    = 32 << 10
 	// writeGrace lets a client read a response that was generated at the deadline, such as a timeout.
 	writeGrace = time.Second
 	// writeStallTimeout is how long a client may go without reading, regardless of the deadline.
@@ -32,13 +35,11 @@ type query struct {
 	deadline  time.Time
 }
 
+// retryOption finds the option without parsing a body of megabytes. No text in a JSON string matches it.
+var retryOption = regexp.MustCompile(`"retry_trx"\s*:\s*true`)
+
 // waitsForFinality reports whether the query asks nodeos to retry a transaction, and to answer only once it is final.
-func (q query) waitsForFinality() bool {
-	var options struct {
-		Retry bool `json:"retry_trx"`
-	}
-	return q.path == retryPath && json.Unmarshal(q.body, &options) == nil && options.Retry
-}
+func (q query) waitsForFinality() bool { return q.path == retryPath && retryOption.Match(q.body) }
 
 // expired returns why the client is no longer waiting, or nil.
 func (q query) expired(ctx context.Context) error {
@@ -56,17 +57,27 @@ func (q query) cause(ctx context.Context, err error) error {
 	return cmp.Or(q.expired(ctx), err)
 }
 
-// response comes from a node, the cache or this package. Its owner must call write or close.
+// response comes from a node, the cache or this package. Its owner must call write or close, once.
 type response struct {
 	status      int
 	contentType string
 	declined    bool // no node answered, and another member may safely try
 	body        []byte
+	buffer      *[]byte // the one of bodyBuffers that has body, or nil; write returns it
 
 	// A large response, or one of unknown length, has a stream instead of a body.
 	stream   io.Reader
 	length   int64 // of the stream; -1 if unknown
 	releases []func()
+}
+
+// bodyBuffers has the memory of responses that have been sent.
+var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func takeBuffer(size int) *[]byte {
+	buffer, _ := bodyBuffers.Get().(*[]byte)
+	*buffer = slices.Grow((*buffer)[:0], size)[:size]
+	return buffer
 }
 
 // newResponse buffers a small response and streams any other. The caller closes from.Body.
@@ -82,7 +93,8 @@ func newResponse(from *http.Response) (response, error) {
 		r.length = from.ContentLength
 		return r, nil
 	}
-	r.body = make([]byte, from.ContentLength)
+	r.buffer = takeBuffer(int(from.ContentLength))
+	r.body = *r.buffer
 	_, err := io.ReadFull(from.Body, r.body)
 	return r, err
 }
@@ -130,9 +142,15 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 		header.Set("Retry-After", "1")
 	}
 	w.WriteHeader(r.status)
+	if r.stream != nil {
+		r.buffer = takeBuffer(streamBufferSize)
+	}
+	if r.buffer != nil {
+		defer bodyBuffers.Put(r.buffer)
+	}
 	if client := (clientWriter{w, deadline}); r.stream == nil {
 		_, _ = client.Write(r.body)
-	} else if _, err := io.Copy(client, r.stream); err != nil {
+	} else if _, err := io.CopyBuffer(client, r.stream, *r.buffer); err != nil {
 		panic(http.ErrAbortHandler) // the client must notice the truncation
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/internal/metrics"
 	"roundtable/internal/netutil"
+	"roundtable/internal/pace"
 	"roundtable/internal/panics"
 )
 
@@ -166,14 +167,8 @@ func (s *Server) configure(set Settings) {
 
 // Serve serves l until ctx is done, then closes it. Requests in progress get a short grace period. Call it once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
-	paced, err := newPacer(s)
-	if err != nil {
-		l.Close()
-		return fmt.Errorf("publicapi: %w", err)
-	}
-	defer paced.close()
 	server := &http.Server{
-		Handler:           paced,
+		Handler:           s,
 		MaxHeaderBytes:    maxHeader,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
@@ -196,11 +191,11 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		defer panics.Recover(ctx)
 		s.watch(open)
 	})
-	defer s.relay.transport.CloseIdleConnections()
+	defer s.relay.upstreams.closeIdle(0)
 	served := make(chan error, 1)
 	go func() {
 		defer panics.Recover(ctx)
-		served <- server.Serve(netutil.RetryingListener(l, s.cfg.Log))
+		served <- server.Serve(pace.Listener(netutil.RetryingListener(l, s.cfg.Log)))
 	}()
 	select {
 	case err := <-served:
@@ -274,6 +269,11 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request, limit int64) (
 	release = func() {}
 	if r.ContentLength == 0 {
 		return nil, release, nil
+	}
+	if r.ContentLength > 0 && r.ContentLength < min(smallBody, limit) {
+		body = make([]byte, r.ContentLength)
+		_, err := io.ReadFull(r.Body, body)
+		return body, release, err
 	}
 	bounded := http.MaxBytesReader(w, r.Body, limit)
 	body, err := io.ReadAll(io.LimitReader(bounded, smallBody))

@@ -129,7 +129,7 @@ func (w *world) sync() {
 // a moment later, and a transaction that is written to one rightly counts as possibly accepted.
 func (w *world) closeNode() {
 	w.node.Close()
-	w.relay.transport.CloseIdleConnections()
+	w.relay.upstreams.closeIdle(0)
 }
 
 // beginStop returns when the server has begun to stop, which it shows by closing idle connections.

@@ -148,8 +148,8 @@ func crashBySignal() { debug.SetTraceback("crash") }
 
 // limitToOneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready. Those
 // wakeups are most of an idle manager's cost: with them, a member that is both holder and leader uses a third more CPU,
-// and its gate answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts
-// after 10 ms, and nodeos waits 400 ms. GOMAXPROCS overrides this limit.
+// and its gate answers in 0.54 ms instead of 0.40. Work for others must then go through the package pace, or it
+// would delay signatures. GOMAXPROCS overrides this limit.
 func limitToOneProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)

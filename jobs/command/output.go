@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"roundtable/internal/pace"
 	"roundtable/internal/private"
 	"roundtable/internal/redact"
 	"roundtable/jobs/runner"
@@ -19,7 +21,14 @@ const (
 	// After floodSize bytes, output is throttled to floodRate bytes per second, so that it cannot hog the manager's
 	// CPU. A job with an output limit is not throttled.
 	floodSize, floodRate = 16 << 20, 1 << 20
+	// lineCost is how many bytes take as much CPU as the end of a line. The throttle adds them for each line.
+	lineCost = 32
+	// stepSize is how many bytes are processed before other work goes ahead.
+	stepSize = 8 << 10
 )
+
+// outputQueue is shared by all commands, since they share the manager's processor.
+var outputQueue pace.Queue
 
 // output splits a command's output into lines, and passes them to the attempt's log.
 type output struct {
@@ -30,6 +39,8 @@ type output struct {
 	log    func(private.Output)
 	limit  uint64 // 0 means no limit
 	size   uint64
+	cost   uint64          // size, and lineCost for each line
+	lines  strings.Builder // complete, and not logged yet
 	causes likelyCauses
 	err    error // why the command must be stopped
 }
@@ -59,7 +70,16 @@ func (o *output) finish() error {
 			w.endLine()
 		}
 	}
+	o.logLines()
 	return o.err
+}
+
+// logLines passes on all complete lines at once, since each call costs a write.
+func (o *output) logLines() {
+	if o.lines.Len() > 0 {
+		o.log(private.NewOutput(o.lines.String()))
+		o.lines.Reset()
+	}
 }
 
 // explain returns the reason why a finished command has failed. problem is the launcher's sentence.
@@ -82,13 +102,20 @@ type lineWriter struct {
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
-	if total := w.split(p); total > floodSize && w.limit == 0 {
-		<-time.After(time.Duration(len(p)) * time.Second / floodRate)
+	var total uint64
+	for step := range slices.Chunk(p, stepSize) {
+		outputQueue.Yield()
+		total = w.split(step)
+	}
+	if total > floodSize && w.limit == 0 {
+		<-time.After(time.Duration(costOf(p)) * time.Second / floodRate)
 	}
 	return len(p), nil
 }
 
-// split processes the complete lines, and returns the total output size so far.
+func costOf(p []byte) int { return len(p) + lineCost*bytes.Count(p, []byte("\n")) }
+
+// split processes the complete lines, and returns the cost of all output so far.
 func (w *lineWriter) split(p []byte) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,11 +133,13 @@ func (w *lineWriter) split(p []byte) uint64 {
 			w.endLine()
 		}
 	}
+	w.logLines()
 	if len(allowed) < len(p) {
 		w.truncated = true
 		w.fail(fmt.Errorf(`the command printed more than %d bytes; raise "output" in [command]`, w.limit))
 	}
-	return w.size
+	w.cost += uint64(costOf(p))
+	return w.cost
 }
 
 var (
@@ -140,7 +169,8 @@ func (w *lineWriter) endLine() {
 	if w.truncated {
 		line += " [cut]"
 	}
-	w.log(private.NewOutput(line + "\n"))
+	w.lines.WriteString(line)
+	w.lines.WriteByte('\n')
 	w.causes.observe(w.line)
 	if w.err == nil {
 		w.fail(w.onLine(w.line, w.truncated))

@@ -62,7 +62,9 @@ func (s server) getLogs(r *api.Request) (api.Response, error) {
 	} else {
 		ctx, cancel := context.WithTimeout(r.Context(), wait)
 		defer cancel()
-		s.log.await(ctx, q.After)
+		if wait > 0 {
+			r.Await(func() { s.log.await(ctx, q.After) })
+		}
 		redact.Refresh()
 		page = s.log.Page(q)
 	}

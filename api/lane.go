@@ -1,0 +1,73 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"roundtable/api/wire"
+)
+
+// A read can take a tenth of a second on the processor that signs, so reads run one at a time. Changes are cheap and
+// rate-limited.
+
+// respond calls the route's handler, in a lane if it is a read.
+func (rt Route) respond(r *Request) (Response, error) {
+	if rt.Method != http.MethodGet {
+		return rt.Handle(r)
+	}
+	if err := r.enterLane(); err != nil {
+		return Response{}, err
+	}
+	defer r.leaveLane()
+	resp, err := rt.Handle(r)
+	if err == nil {
+		resp.Body = encode(resp.Body)
+	}
+	return resp, err
+}
+
+type inLaneKey struct{}
+
+// withinLane marks the context of a request that is part of another, and so takes no turn of its own.
+func withinLane(ctx context.Context) context.Context {
+	return context.WithValue(ctx, inLaneKey{}, true)
+}
+
+// enterLane waits for the request's turn. Only one request of each client waits for the lane, so clients take turns. A
+// load balancer's health checks need no token, and never wait for reads that do.
+func (r *Request) enterLane() error {
+	ctx := r.Context()
+	if ctx.Value(inLaneKey{}) != nil {
+		return nil
+	}
+	s := r.server
+	lane := s.tokenLane
+	if r.client.Role == wire.None {
+		lane = s.anonymousLane
+	}
+	client := s.limiters.of(cmp.Or(r.client.Actor, clientAddress(r.RemoteAddr)))
+	leave, err := lane.Enter(ctx, client.place)
+	if err != nil {
+		return unavailable(wire.CodeClosing, "this manager is stopping", "try another member") // or the client is gone
+	}
+	r.leave = leave
+	return nil
+}
+
+// leaveLane lets the next read begin. It may be called again, and concurrently.
+func (r *Request) leaveLane() {
+	if r.leave != nil {
+		r.leave()
+	}
+}
+
+// Await calls a function that waits for something, and lets other reads run meanwhile.
+func (r *Request) Await(wait func()) {
+	wasInLane := r.leave != nil
+	r.leaveLane()
+	wait()
+	if wasInLane {
+		_ = r.enterLane() // a request that has ended may still finish its answer
+	}
+}
