@@ -103,6 +103,7 @@ type drill struct {
 	machine       *stall.Monitor // nil if missed slots are not checked
 	rand          *rand.Rand
 	load          []*process
+	loadToken     string                                         // of the clients of the scenario load; "" before fillState
 	revived       int                                            // managers restarted in this run after a deliberate exit
 	faultDuration time.Duration                                  // length of the current fault
 	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil

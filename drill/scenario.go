@@ -87,7 +87,8 @@ var scenarios = append([]scenario{
 	{name: "attach", help: "attach a producing node, hand production over, and detach the node again",
 		needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true,
 		skipBaselines: reasonNoOperations},
-	withMachineLoad(keepsHolder(faultScenario("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
+	{name: "load", help: "keep every core busy, and send each member the costliest requests; see --length", needs: needTLS,
+		act: (*drill).overload, pickVictim: (*drill).holder, keepsHolder: true, loadsMachine: true},
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff",
 		needs: combinedNeeds(faults), act: (*drill).mix},
 }, slices.Concat(watchdogScenarios, degradedScenarios)...)
@@ -130,11 +131,6 @@ func scenarioOf(name string) (scenario, error) {
 
 func keepsHolder(s scenario) scenario {
 	s.keepsHolder = true
-	return s
-}
-
-func withMachineLoad(s scenario) scenario {
-	s.loadsMachine = true
 	return s
 }
 
