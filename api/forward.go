@@ -29,6 +29,7 @@ func (r *Request) forwardToLeader() (Response, bool) {
 		return Response{}, false
 	}
 	text, err := r.getFromMember(leader.API, r.URL.EscapedPath(), memberTimeout)
+	r.returnToLane()
 	if err != nil {
 		s.cfg.Log.Debug("cannot forward to the leader; responding locally", "leader", id, logkey.Err, err)
 		return Response{}, false

@@ -16,15 +16,29 @@ func (rt Route) respond(r *Request) (Response, error) {
 	if rt.Method != http.MethodGet {
 		return rt.Handle(r)
 	}
-	if err := r.enterLane(); err != nil {
+	if err := r.awaitTurn(); err != nil {
 		return Response{}, err
 	}
 	defer r.leaveLane()
 	resp, err := rt.Handle(r)
-	if err == nil {
-		resp.Body = encode(resp.Body)
+	if err != nil {
+		return resp, err
 	}
-	return resp, err
+	r.returnToLane()
+	resp.Body = encode(resp.Body)
+	return resp, nil
+}
+
+// awaitTurn enters the lane. That may take long, so it checks the client's credentials again.
+func (r *Request) awaitTurn() error {
+	err := r.enterLane()
+	if err == nil && r.client.Role != wire.None {
+		err = r.Recheck()
+	}
+	if err != nil {
+		r.leaveLane()
+	}
+	return err
 }
 
 type inLaneKey struct{}
@@ -58,16 +72,21 @@ func (r *Request) enterLane() error {
 // leaveLane lets the next read begin. It may be called again, and concurrently.
 func (r *Request) leaveLane() {
 	if r.leave != nil {
+		r.hasLeft.Store(true)
 		r.leave()
+	}
+}
+
+// returnToLane takes another turn if the request has left its lane.
+func (r *Request) returnToLane() {
+	if r.hasLeft.Swap(false) {
+		_ = r.enterLane() // a request that has ended may still finish its answer
 	}
 }
 
 // Await calls a function that waits for something, and lets other reads run meanwhile.
 func (r *Request) Await(wait func()) {
-	wasInLane := r.leave != nil
 	r.leaveLane()
 	wait()
-	if wasInLane {
-		_ = r.enterLane() // a request that has ended may still finish its answer
-	}
+	r.returnToLane()
 }

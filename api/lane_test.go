@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,6 +85,32 @@ func TestACachedResponseIsOnlyForItsRoleAndParameters(t *testing.T) {
 		}
 		if built != 3 {
 			t.Errorf("got %d responses built, want 3", built)
+		}
+	})
+}
+
+func TestATokenThatExpiresInTheLineGetsNoAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		token := w.token(t, "reader", "read", time.Now().Add(time.Second).UnixMilli())
+		var answered atomic.Int32
+		rt := get("/costly", wire.Read, func(*Request) (Response, error) {
+			answered.Add(1)
+			time.Sleep(200 * time.Millisecond)
+			return Response{Body: "done"}, nil
+		})
+		s := w.server(t, func(c *Config) {
+			c.Sandbox = false
+			c.Now = time.Now
+			c.Extensions = append(c.Extensions, Extension{Name: "test", Routes: []Route{rt}})
+		})
+		var clients sync.WaitGroup
+		for range 10 {
+			clients.Go(func() { getText(s, "/costly", token) })
+		}
+		clients.Wait()
+		if got := answered.Load(); got != 3 {
+			t.Errorf("got %d answers, want the 3 that began within the second", got)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func (s *Server) registerMetrics() error {
 }
 
 func (s *Server) getMetrics(w http.ResponseWriter, r *Request) error {
-	if err := r.enterLane(); err != nil {
+	if err := r.awaitTurn(); err != nil {
 		return err
 	}
 	defer r.leaveLane()

@@ -241,8 +241,8 @@ paths:
       summary: Take over production from an external node
       description: |
         No lease is granted while an external node signs for the account. With this request you confirm that the
-        external node has stopped, and the cluster grants a lease that starts after that node's last block. If one of
-        our slots is due, it first waits up to 1.5 seconds for a block that may still be on its way.
+        external node has stopped, and the cluster grants a lease that starts after that node's last block. At the
+        start of our window, it first waits up to 1.5 seconds for a block that may still be on its way.
         If the external node is still running, it and the cluster sign the same slots. Returns 409 `lease.takeover` if
         external blocks keep arriving, a member already holds the lease, or no member is fit. If the nodes lack your
         blocks, it also needs `give_up_block`, as a handoff does.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"roundtable/api/wire"
@@ -22,7 +23,8 @@ type Request struct {
 	server *Server
 	client Identity
 
-	leave func() // see leaveLane; nil unless the request has entered a lane
+	leave   func() // see leaveLane; nil unless the request has entered a lane
+	hasLeft atomic.Bool
 }
 
 // ChangeFunc makes a change, waits until this member has applied it, and returns its log index, which is also an

@@ -47,9 +47,16 @@ type requestLoad struct {
 func (d *drill) startRequests(ctx context.Context) *requestLoad {
 	l := new(requestLoad)
 	ctx, l.cancel = context.WithCancel(ctx)
+	addresses := loadAddresses
+	if d.opts.Namespaces {
+		addresses = 1
+	}
 	for _, m := range d.Members {
-		for address := range loadAddresses {
+		for address := range addresses {
 			dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 200, byte(1+address))}}
+			if d.opts.Namespaces { // only the bridge's one address reaches the members
+				dialer.LocalAddr = nil
+			}
 			for n := range connectionsPerAddress {
 				transport := &http.Transport{DialContext: dialer.DialContext}
 				d.credentials(transport) // for its CA

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	apiwire "roundtable/api/wire"
 	"roundtable/api/client"
+	apiwire "roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/clock"
 )

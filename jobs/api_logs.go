@@ -48,14 +48,18 @@ func (s *server) logs(r *api.Request) (api.Response, error) {
 	}
 	found := make([][]wire.JobLog, len(members))
 	var wg sync.WaitGroup
+	if i := slices.Index(members, s.self); i >= 0 { // first, while the request has its turn
+		found[i] = s.ownLog(id, firing, attempt)
+	}
 	for i, member := range members {
+		if member == s.self {
+			continue
+		}
 		wg.Go(func() {
 			defer panics.Recover(r.Context())
 			found[i] = []wire.JobLog{{Member: member, Problem: "internal error"}} // kept if the request panics
 			var logs []wire.JobLog
-			if member == s.self {
-				logs = s.ownLog(id, firing, attempt)
-			} else if err := r.GetFromMember(state.Members[member].API, logsTimeout, &logs); err != nil {
+			if err := r.GetFromMember(state.Members[member].API, logsTimeout, &logs); err != nil {
 				logs = []wire.JobLog{{Member: member, Problem: err.Error()}}
 			}
 			found[i] = logs

@@ -35,9 +35,9 @@ type Node interface {
 // Extension returns the route GET /cluster/blocks. local is nil on a member without a node.
 func Extension(self string, local Node, now func() time.Time) api.Extension {
 	s := newService(self, local, now)
-	handle := func(r *api.Request) (api.Response, error) {
-		found, err := s.lookUp(r.Context(), r.URL.Query())
-		return api.Response{Body: found}, err
+	handle := func(r *api.Request) (resp api.Response, err error) {
+		r.Await(func() { resp.Body, err = s.lookUp(r.Context(), r.URL.Query()) })
+		return resp, err
 	}
 	return api.Extension{Name: "blocks", Routes: []api.Route{
 		{

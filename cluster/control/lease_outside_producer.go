@@ -171,7 +171,7 @@ const nextBlockSlots = 2
 const takeOverTimeout = 5 * time.Second
 
 // TakeOver grants the lease even though the account recently produced elsewhere, because an operator confirms that the
-// other node is stopped. If a slot of ours is due or the newest such block is recent, it first waits until our slots
+// other node is stopped. If our window is about to begin or the newest such block is recent, it first waits until our slots
 // pass without a block; ctx bounds the wait.
 func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 	return m.TakeOverGivingUp(ctx, 0, key)
@@ -223,16 +223,26 @@ func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string
 	}
 }
 
-// awaitBlockInProgress waits for a block that the other node may have begun as it was stopped. At the start of our
-// window, no earlier block warns of it. It returns false if ctx ends first.
+// awaitBlockInProgress waits for a block that the other node may have begun as it was stopped, if no earlier block could
+// warn of it. It returns false if ctx ends first.
 func (m *Manager) awaitBlockInProgress(ctx context.Context) bool {
 	s, _ := m.cluster.View()
 	now := m.slotNow()
-	next, isScheduled := now.Next(s.Round.Schedule, s.Cluster.Ours)
-	if !isScheduled || next > now+nextBlockSlots || !vacant(s, now) {
+	if !vacant(s, now) || !outsideTurnMayBegin(s, now) {
 		return true
 	}
 	return Sleep(ctx, m.untilSlot(now+nextBlockSlots+1))
+}
+
+// outsideTurnMayBegin reports whether another node's first slot in a while may lie within nextBlockSlots of now.
+func outsideTurnMayBegin(s *fsm.State, now chain.Slot) bool {
+	earlier := now - min(now, nextBlockSlots)
+	from := earlier
+	if s.Yielded != nil {
+		from = max(earlier, s.Yielded.From)
+	}
+	first, isScheduled := from.Next(s.Round.Schedule, s.Cluster.Ours)
+	return len(s.Round.Schedule) == 0 || (isScheduled && first > earlier && first <= now+nextBlockSlots)
 }
 
 // ErrTakeOver is returned when a takeover is refused.

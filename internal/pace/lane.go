@@ -14,7 +14,9 @@ const maxHold = 250 * time.Millisecond
 type Lane struct {
 	taken chan struct{}
 	queue Queue
-	owed  time.Duration // work since the last rest; whoever has the lane may use it
+
+	mu        sync.Mutex
+	restUntil time.Time
 }
 
 // NewLane returns an empty Lane.
@@ -53,20 +55,32 @@ func (l *Lane) Enter(ctx context.Context, place Place) (leave func(), err error)
 	if err != nil {
 		return nil, err
 	}
+	if rest := l.rest(); rest > batchTime {
+		time.Sleep(rest)
+	}
 	l.queue.Yield()
 	began := time.Now()
 	release := time.AfterFunc(maxHold, func() { <-l.taken })
 	return sync.OnceFunc(func() {
-		if !release.Stop() {
-			return
-		}
-		l.owed += time.Since(began)
-		if l.owed <= batchTime {
+		l.addWork(min(time.Since(began), maxHold))
+		if release.Stop() {
 			<-l.taken
-			return
 		}
-		rest := l.owed
-		l.owed = 0
-		release.Reset(rest)
 	}), nil
+}
+
+// rest returns how long the lane must still stay empty.
+func (l *Lane) rest() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Until(l.restUntil)
+}
+
+// addWork adds a rest as long as work that has just ended. The time of that work did not count as rest.
+func (l *Lane) addWork(took time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	owedBefore := max(l.restUntil.Sub(now.Add(-took)), 0)
+	l.restUntil = now.Add(min(owedBefore+took, maxHold))
 }

@@ -63,7 +63,7 @@ func serve(t *testing.T, handle http.HandlerFunc) string {
 	}
 	server := &http.Server{Handler: handle, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(Listener(l)) }()
-	t.Cleanup(func() { server.Close() })
+	t.Cleanup(func() { _ = server.Close() })
 	return "http://" + l.Addr().String()
 }
 
@@ -121,6 +121,23 @@ func TestWhenTheNextMayEnterALane(t *testing.T) {
 				t.Errorf("%s: got %v, %v, want %v", name, got, err, c.want)
 			}
 			first.Wait()
+		})
+	}
+}
+
+func TestAllWorkEarnsARest(t *testing.T) {
+	for _, cost := range []time.Duration{batchTime / 10, 40 * time.Millisecond, maxHold + time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			const pieces = 1000
+			lane, began := NewLane(), time.Now()
+			for range pieces {
+				leave, _ := lane.Enter(t.Context(), NewPlace())
+				time.Sleep(cost)
+				leave()
+			}
+			if share := float64(pieces*cost) / float64(time.Since(began)); share < 0.49 || share > 0.51 {
+				t.Errorf("pieces of %v took %.2f of the time, want half", cost, share)
+			}
 		})
 	}
 }

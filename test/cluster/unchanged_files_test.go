@@ -48,12 +48,11 @@ func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
 	time.Sleep(memo.SettleTime + 2*longestPoll)
 	ask()
 
-	settings, err := config.Load(m.Home)
+	settingsFile := filepath.Join(m.Home, "config.toml")
+	settings, err := config.Load(settingsFile, nil, nil)
 	box.Must(t, err)
 	opened := map[string]func() bool{}
-	for _, path := range []string{
-		filepath.Join(m.Home, "config.toml"), settings.Node.ConfigDir + "/config.ini", script, job,
-	} {
+	for _, path := range []string{settingsFile, filepath.Join(settings.Node.ConfigDir, "config.ini"), script, job} {
 		opened[path] = watchOpens(t, path)
 	}
 	time.Sleep(longestPoll)
