@@ -119,7 +119,7 @@ func TestYesOrNoFunctionsExplainTheirErrors(t *testing.T) {
 }
 
 func TestListenersOutlastAFailedAccept(t *testing.T) {
-	wrappedByCaller := []string{"node/reader/internal/firehose/server.go"}
+	wrappedByCaller := []string{"internal/pace/listener.go", "node/reader/internal/firehose/server.go"}
 	for name, file := range parseProduct(t) {
 		accepts, retries := false, false
 		for n := range ast.Preorder(file) {
