@@ -167,6 +167,10 @@ func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, began chain.Slot, release,
 	if !l.Released {                                                // the holder may have died early in its range
 		first -= min(first, fsm.MaxLease)
 	}
+	failures := []fsm.ReleaseCause{fsm.ReleaseNoBlock, fsm.ReleaseNoSignature, fsm.ReleaseFault}
+	if slices.Contains(failures, l.Cause) { // the holder notices a miss only afterwards
+		first -= min(first, countDelaySlots)
+	}
 	first = max(first, began)
 	last := end + countDelaySlots
 	reason := cmp.Or(release.Details().Reason, grant.Details().Reason)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"roundtable/chain"
@@ -126,6 +127,10 @@ func (w *world) takeBack() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	_, err := w.leader().manager.TakeOver(ctx, "")
+	if err != nil && strings.Contains(err.Error(), "has not compared its clock") { // it has only just been elected
+		w.later(5*time.Second, w.takeBack)
+		return nil
+	}
 	return err
 }
 

@@ -17,8 +17,9 @@ import (
 
 // outageSeeds run by default. They were picked so that each kind of chain and most kinds of fault occur. In 1444, a
 // survivor without a quorum sees the outside node stop. In 1923, the managers start just after our window, under a new
-// schedule. In 219, a takeover meets the outside node's first block. In 1498, an outage goes on unseen.
-var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81, 219, 1444, 1498, 1923}
+// schedule. In 219, a takeover meets the outside node's first block. In 1404, only the last slot of a window
+// is declined. In 1498, an outage goes on unseen.
+var outageSeeds = []uint64{2, 9, 10, 16, 21, 23, 33, 39, 58, 73, 81, 219, 1404, 1444, 1498, 1923}
 
 // TestOutagesAreTold checks what the operator learns about production, under random faults on a random chain. Every
 // member runs the real API, announcer and heartbeat (outage_monitor_test.go). What they show and send
