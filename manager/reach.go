@@ -94,7 +94,7 @@ func (m *manager) hasCAKey() *bool {
 	isUsable, _ := m.caKeyIsUsable.Get(keyFile, func(use func(string)) (bool, error) {
 		use(keyFile)
 		use(bundleFile)
-		use(m.cfg.TLS.Cert) // shows whether another CA has taken over
+		use(m.cfg.TLS.Cert)        // shows whether another CA has taken over
 		use(filepath.Dir(keyFile)) // the keys of the next and the last CA lie beside it
 		key, keyErr := textfile.ReadBytes(keyFile)
 		if errors.Is(keyErr, fs.ErrNotExist) {

@@ -75,7 +75,7 @@ func (u *upstreams) exchange(ctx context.Context, c *upstreamConn, q query, head
 	_ = c.SetDeadline(q.deadline) // if it fails, so does the write
 	keepOpen := context.AfterFunc(ctx, func() { c.Close() })
 	c.limited.N = maxResponseHeader
-	sendErr := c.send(q, header) // a node may refuse a large body without reading it
+	sendErr := c.send(q, header)              // a node may refuse a large body without reading it
 	from, err := http.ReadResponse(c.in, nil) //nolint:bodyclose // Close would read the rest; we close the connection
 	if err != nil {
 		keepOpen()
