@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"roundtable/internal/clock"
 )
 
 // maxHold is how long one piece of work keeps the others waiting. It may be blocked by a disk or a client.
@@ -56,7 +58,7 @@ func (l *Lane) Enter(ctx context.Context, place Place) (leave func(), err error)
 		return nil, err
 	}
 	if rest := l.rest(); rest > batchTime {
-		time.Sleep(rest)
+		_ = clock.Sleep(ctx, rest) // a server that stops need not rest
 	}
 	l.queue.Yield()
 	began := time.Now()
