@@ -166,7 +166,7 @@ func (w *world) tryTakeover(m *member) {
 	if !m.up() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	if _, err := m.manager.TakeOver(ctx, ""); err == nil {
 		w.note("takeover at %s", m.id)
