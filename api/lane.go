@@ -25,20 +25,31 @@ func (rt Route) respond(r *Request) (Response, error) {
 		return resp, err
 	}
 	r.returnToLane()
+	if err := r.recheckAfterWaiting(); err != nil {
+		return Response{}, err
+	}
 	resp.Body = encode(resp.Body)
 	return resp, nil
 }
 
-// awaitTurn enters the lane. That may take long, so it checks the client's credentials again.
+// awaitTurn enters the lane, if the client is still allowed to by then.
 func (r *Request) awaitTurn() error {
 	err := r.enterLane()
-	if err == nil && r.client.Role != wire.None {
-		err = r.Recheck()
+	if err == nil {
+		err = r.recheckAfterWaiting()
 	}
 	if err != nil {
 		r.leaveLane()
 	}
 	return err
+}
+
+// recheckAfterWaiting checks the client's credentials again, since a wait for the lane may take long.
+func (r *Request) recheckAfterWaiting() error {
+	if r.client.Role == wire.None {
+		return nil
+	}
+	return r.Recheck()
 }
 
 type inLaneKey struct{}

@@ -114,3 +114,24 @@ func TestATokenThatExpiresInTheLineGetsNoAnswer(t *testing.T) {
 		}
 	})
 }
+
+func TestATokenThatExpiresWhileItsReadWaitsGetsNoAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		token := w.token(t, "reader", "read", time.Now().Add(time.Second).UnixMilli())
+		rt := get("/slow", wire.Read, func(r *Request) (Response, error) {
+			r.Await(func() { time.Sleep(600 * time.Millisecond) })
+			return Response{Body: "done"}, nil
+		})
+		s := w.server(t, func(c *Config) {
+			c.Sandbox = false
+			c.Now = time.Now
+			c.Extensions = append(c.Extensions, Extension{Name: "test", Routes: []Route{rt}})
+		})
+		for _, want := range []bool{true, false} {
+			if got := getText(s, "/slow", token); (got == "done\n") != want {
+				t.Errorf("got %q, want the answer: %v", got, want)
+			}
+		}
+	})
+}
