@@ -44,23 +44,26 @@ type requestLoad struct {
 	answered, refused atomic.Int64
 }
 
+// loadDialers returns one dialer for each address of the clients.
+func (d *drill) loadDialers() []*net.Dialer {
+	if d.opts.Namespaces { // only the bridge's one address reaches the members
+		return []*net.Dialer{{}}
+	}
+	dialers := make([]*net.Dialer, loadAddresses)
+	for i := range dialers {
+		dialers[i] = &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 200, byte(1+i))}}
+	}
+	return dialers
+}
+
 func (d *drill) startRequests(ctx context.Context) *requestLoad {
 	l := new(requestLoad)
 	ctx, l.cancel = context.WithCancel(ctx)
-	addresses := loadAddresses
-	if d.opts.Namespaces {
-		addresses = 1
-	}
 	for _, m := range d.Members {
-		for address := range addresses {
-			dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 200, byte(1+address))}}
-			if d.opts.Namespaces { // only the bridge's one address reaches the members
-				dialer.LocalAddr = nil
-			}
+		for _, dialer := range d.loadDialers() {
 			for n := range connectionsPerAddress {
 				transport := &http.Transport{DialContext: dialer.DialContext}
-				d.credentials(transport) // for its CA
-				client := &http.Client{Transport: tokenTransport{d.loadToken, transport}}
+				client := &http.Client{Transport: d.withToken(d.loadToken, transport)}
 				l.clients.Go(func() {
 					defer transport.CloseIdleConnections()
 					l.repeat(ctx, client, m, n)

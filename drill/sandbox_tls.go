@@ -94,9 +94,14 @@ func (s *Sandbox) credentials(t *http.Transport) http.RoundTripper {
 	if s.secure == nil {
 		return t
 	}
+	return s.withToken(s.secure.tokens[fsm.RoleAdmin], t)
+}
+
+// withToken makes a transport trust the cluster's CA, and send a token. The sandbox must have TLS.
+func (s *Sandbox) withToken(token string, t *http.Transport) http.RoundTripper {
 	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13}
 	t.TLSClientConfig.RootCAs.AppendCertsFromPEM(s.secure.ca.Cert())
-	return tokenTransport{s.secure.tokens[fsm.RoleAdmin], t}
+	return tokenTransport{token, t}
 }
 
 // tokenTransport adds a token to HTTPS requests, which go only to the managers.
