@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"testing"
@@ -10,12 +12,11 @@ import (
 
 	"roundtable/config"
 	"roundtable/drill"
-	"roundtable/internal/memo"
 	"roundtable/test/box"
 	"roundtable/test/kit"
 )
 
-// watchOpens returns a function that reports whether a file has been opened since.
+// watchOpens returns a function that reports whether a file has been opened since its last call.
 func watchOpens(t *testing.T, path string) (wasOpened func() bool) {
 	t.Helper()
 	events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
@@ -44,10 +45,6 @@ func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
 			}
 		}
 	}
-	const longestPoll = 6 * time.Second
-	time.Sleep(memo.SettleTime + 2*longestPoll)
-	ask()
-
 	settingsFile := filepath.Join(m.Home, "config.toml")
 	settings, err := config.Load(settingsFile, nil, nil)
 	box.Must(t, err)
@@ -55,11 +52,17 @@ func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
 	for _, path := range []string{settingsFile, filepath.Join(settings.Node.ConfigDir, "config.ini"), script, job} {
 		opened[path] = watchOpens(t, path)
 	}
-	time.Sleep(longestPoll)
-	ask()
-	for path, wasOpened := range opened {
-		if wasOpened() {
-			t.Errorf("%s was opened again", path)
+	// Each reader has a first reading, and some wait for a healthy node. One that reads at every poll leaves no quiet period.
+	const longestPoll = 6 * time.Second
+	kit.Await(t, time.Minute, "a period in which no file is opened", func() error {
+		time.Sleep(longestPoll)
+		ask()
+		var again []error
+		for path, wasOpened := range opened {
+			if wasOpened() {
+				again = append(again, fmt.Errorf("%s was opened again", path))
+			}
 		}
-	}
+		return errors.Join(again...)
+	})
 }
