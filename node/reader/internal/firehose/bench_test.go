@@ -16,7 +16,7 @@ func BenchmarkAppendToClient(b *testing.B) {
 	for _, test := range []struct {
 		kib, clients int
 		zstd         bool
-	}{{4, 1, false}, {256, 1, false}, {256, 1, true}, {256, 20, false}} {
+	}{{4, 1, false}, {256, 1, false}, {256, 1, true}, {256, 10, false}, {256, 100, false}} {
 		b.Run(fmt.Sprintf("KiB=%d/clients=%d/zstd=%t", test.kib, test.clients, test.zstd), func(b *testing.B) {
 			payload := make([]byte, test.kib<<10/2)
 			_, _ = rand.NewChaCha8([32]byte{}).Read(payload)

@@ -30,10 +30,16 @@ func withLines(all []byte, before, lines string) []byte {
 	return bytes.Replace(all, []byte(before), []byte(lines+before), 1)
 }
 
-// BenchmarkMemoryOfABIs has 50,000 different ABIs of 4 KiB, which are 195 MiB, and restarts the reader and its node.
+// BenchmarkMemoryOfABIs has up to 50,000 different ABIs of 4 KiB, which are 195 MiB, and restarts the reader and its node.
 func BenchmarkMemoryOfABIs(b *testing.B) {
+	for _, count := range []int{5000, 50_000} {
+		b.Run(fmt.Sprint("ABIs=", count), func(b *testing.B) { startWithABIs(b, count) })
+	}
+}
+
+func startWithABIs(b *testing.B, count int) {
 	var dump strings.Builder
-	for i := range 50_000 {
+	for i := range count {
 		account := strings.Map(func(r rune) rune { return r - '0' + 'a' }, fmt.Sprint(i))
 		abi := base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%4096d", i))
 		fmt.Fprintf(&dump, "DMLOG ABIDUMP ABI %s %s\n", account, abi)
@@ -42,8 +48,10 @@ func BenchmarkMemoryOfABIs(b *testing.B) {
 		m, chain := newMember(b, "a"), readertest.Chain{Transactions: 100}
 		for first := uint32(2); first < 2000; first += 1000 {
 			m.piece(withLines(chain.Run(first, first+999), "DMLOG ABIDUMP END", dump.String()))
+			began := time.Now()
 			p := m.start()
 			p.awaitHead(first + 999)
+			b.ReportMetric(time.Since(began).Seconds(), "s/start")
 			p.reportPeak(b)
 			p.stop()
 		}
