@@ -158,10 +158,10 @@ func (n *node) warm() error {
 	})
 }
 
-// compare compares every file below a folder with the original, and returns the state's size on disk in bytes.
-func (n *node) compare(into string) (state int64, err error) {
+// compare compares every file below a folder with the original.
+func (n *node) compare(into string) error {
 	files := 0
-	err = filepath.WalkDir(n.dir, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(n.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
@@ -175,13 +175,10 @@ func (n *node) compare(into string) (state int64, err error) {
 		}
 		return nil
 	})
-	if err != nil {
-		return 0, err
+	if err == nil && files == 0 {
+		return errors.New("nothing was compared")
 	}
-	if files == 0 {
-		return 0, errors.New("nothing was compared")
-	}
-	return allocated(filepath.Join(into, stateFile))
+	return err
 }
 
 func equal(path, other string) (bool, error) {

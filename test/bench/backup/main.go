@@ -1,7 +1,7 @@
 // Command backup benchmarks the backup engine against Debian's tools: restic, borg, tar and zstd, rsync. It creates a data folder like a
 // node's, and each tool in turn backs it up, backs it up again after small changes, and restores it. It reports figures and is not a test.
 // Read main.go first, then folder.go (the data), tools.go (the other tools) and ours.go. With -far, the repositories
-// are on an S3 server behind a simulated line (far.go).
+// are on an S3 server behind a simulated line (far.go). With -snapshots, the data is two chain snapshots (snapshots.go).
 package main
 
 import (
@@ -72,6 +72,7 @@ func run() error {
 	mbit := flag.Int("mbit", 1000, "with -far: the line's rate in Mbit/s")
 	trip := flag.Duration("round-trip", 100*time.Millisecond, "with -far: the line's round trip, and its buffer")
 	busy := flag.String("busy", "", "with -far: builds of roundtable, with commas, to compare on a busy line")
+	snapshots := flag.String("snapshots", "", "two chain snapshots, with a comma: back up one and then the other")
 	flag.Parse()
 	if *dir == "" {
 		made, err := os.MkdirTemp("/var/tmp", "roundtable-bench-")
@@ -82,6 +83,12 @@ func run() error {
 		*dir = made
 	}
 	b := &bench{dir: *dir, source: filepath.Join(*dir, "source"), figures: map[string]map[string][]float64{}}
+	if *snapshots != "" {
+		b.snapshots = strings.Split(*snapshots, ",")
+		if len(b.snapshots) != 2 {
+			return fmt.Errorf("-snapshots names %d files, not two", len(b.snapshots))
+		}
+	}
 	if *far != "" { // jumbo frames, so that simulating the line leaves CPU time for the tools
 		line := fakes.LineConfig{Rate: max(*mbit, 1) * 1e6 / 8, RoundTrip: *trip, Buffer: *trip, MTU: 9000}
 		b.far = &farStore{program: *far, dir: *dir, line: line}
@@ -99,12 +106,13 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "laying out %d MiB of blocks and the rest in %s\n", *mib, b.source)
-	node, err := layOut(b.source, *mib)
-	if err != nil {
-		return err
+	b.node = &node{dir: b.source}
+	if b.snapshots == nil {
+		fmt.Fprintf(os.Stderr, "laying out %d MiB of blocks and the rest in %s\n", *mib, b.source)
+		if b.node, err = layOut(b.source, *mib); err != nil {
+			return err
+		}
 	}
-	b.node = node
 	if b.far != nil {
 		return b.far.with(ctx, func(network) error { return b.play(ctx, tools, *rounds) })
 	}
@@ -128,6 +136,7 @@ func (b *bench) play(ctx context.Context, tools []*tool, rounds int) error {
 type bench struct {
 	dir, source string
 	node        *node
+	snapshots   []string                        // nil: the source is a data folder
 	far         *farStore                       // nil: the repositories are local folders
 	figures     map[string]map[string][]float64 // measurement -> tool -> one value per round
 }
@@ -154,6 +163,8 @@ const (
 	memory    = "most memory, MiB"
 	blocks    = "disk of the restored state, MiB"
 	proof     = "reading back and committing, s"
+
+	completeAgain = "after a change, with readback, s"
 )
 
 // cores is the measurement of the CPU time that belongs to a duration.
@@ -174,6 +185,11 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 			if _, err := t.prepare(ctx, b); err != nil {
 				return fmt.Errorf("%s: prepare: %w", t.name, err)
 			}
+		}
+	}
+	if b.snapshots != nil {
+		if err := b.placeSnapshot(0); err != nil {
+			return err
 		}
 	}
 	if err := b.node.warm(); err != nil {
@@ -217,8 +233,11 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 					return err
 				}
 			}
-			if time == first {
+			switch time {
+			case first:
 				b.note(complete, t.name, total)
+			case again:
+				b.note(completeAgain, t.name, total)
 			}
 		}
 		return nil
@@ -227,7 +246,10 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 		return err
 	}
 	changes := []struct{ time, bytes string }{{again, grown}, {scattered, grown2}}
-	if b.far != nil {
+	switch {
+	case b.snapshots != nil:
+		changes = changes[:1]
+	case b.far != nil:
 		changes = nil // too small to fill a line
 	}
 	for _, c := range changes {
@@ -248,7 +270,10 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 		if err != nil {
 			return u, err
 		}
-		found, err := b.node.compare(into)
+		if err := b.node.compare(into); err != nil || b.snapshots != nil {
+			return u, err
+		}
+		found, err := allocated(filepath.Join(into, stateFile))
 		if err != nil {
 			return u, err
 		}
@@ -259,6 +284,9 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 
 // change changes the folder, and records the size of the new data after zstd -1.
 func (b *bench) change(ctx context.Context, scattered bool) error {
+	if b.snapshots != nil {
+		return b.placeSnapshot(1)
+	}
 	news, err := b.node.change(scattered)
 	if err != nil {
 		return err

@@ -68,6 +68,7 @@ func ours(name string, encrypted bool) *tool {
 		id = fmt.Sprintf("backup-%d", count)
 		meta := backup.Meta{Kind: "data", ChainID: strings.Repeat("ab", 32), Member: "m1", Created: int64(count)}
 		source := &backup.Source{Dir: b.source, Meta: meta, Bases: bases, ReadBack: true}
+		source.CutByContent = b.snapshots != nil && name != fixedOffsets
 		return run(ctx, b, worker.Job{Do: worker.DoBackup, ID: id, Source: source})
 	}
 	t.proof = func(ctx context.Context, b *bench) (usage, error) {

@@ -46,7 +46,7 @@ func (b *bench) report(w io.Writer, tools []*tool) {
 	}
 	fmt.Fprintln(w)
 	for _, what := range []string{
-		first, cores(first), complete, busyCores, again, cores(again), scattered, cores(scattered), proof, cores(proof),
+		first, cores(first), complete, busyCores, again, cores(again), completeAgain, scattered, cores(scattered), proof, cores(proof),
 		restored, cores(restored), size, grown, grown2, blocks, memory,
 	} {
 		if b.figures[what] == nil {
@@ -68,6 +68,10 @@ func (b *bench) report(w io.Writer, tools []*tool) {
 			fmt.Fprintf(w, "   (zstd -1 of the new bytes: %.2f)", v)
 		}
 		fmt.Fprintln(w)
+	}
+	if b.snapshots != nil {
+		b.reportSnapshots(w)
+		return
 	}
 	if b.far != nil {
 		b.reportFar(w)
@@ -99,7 +103,7 @@ func (b *bench) report(w io.Writer, tools []*tool) {
 		fmt.Fprintln(w)
 	}
 	line("first backup: restic's time / ours", 2.5, false, func(t string) (float64, bool) { return b.ratio(first, "restic", first, t) })
-	line("first backup: ours / tar -S | zstd -1", 1.6, true, func(t string) (float64, bool) { return b.ratio(first, t, first, "tar -S|zstd -1") })
+	line("first backup: ours / tar -S | zstd -1", 1.6, true, func(t string) (float64, bool) { return b.ratio(first, t, first, tarName) })
 	line("after a change: ours / rsync's time", 1, true, func(t string) (float64, bool) { return b.ratio(again, t, again, "rsync") })
 	line("after a change: stored / zstd -1 of the new bytes", 1.3, true, func(t string) (float64, bool) { return b.ratio(grown, t, grown, "the new bytes") })
 	line("after a scattered change: stored / new bytes (no target)", 1.3, true, func(t string) (float64, bool) { return b.ratio(grown2, t, grown2, "the new bytes") })

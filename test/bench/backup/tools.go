@@ -49,6 +49,9 @@ func (b *bench) tools(only string) ([]*tool, error) {
 	all := []candidate{
 		{"", ours("roundtable", false)}, {"", ours("roundtable+age", true)}, {"restic", b.restic("restic")},
 	}
+	if b.snapshots != nil {
+		all = append(all, candidate{"", ours(fixedOffsets, true)})
+	}
 	if b.far != nil { // restic's default is 5 connections
 		all = append(all, candidate{"restic", b.restic("restic-8", "-o", "s3.connections=8")})
 	} else {
@@ -117,9 +120,11 @@ func borg() *tool {
 	return t
 }
 
+const tarName = "tar -S|zstd -1"
+
 // tar keeps the last two archives. It syncs what it writes, as Roundtable does.
 func tar() *tool {
-	t := &tool{name: "tar -S|zstd -1"}
+	t := &tool{name: tarName}
 	count := 0
 	at := func() string { return filepath.Join(t.target, fmt.Sprintf("%d.tar.zst", count)) }
 	t.backup = func(ctx context.Context, b *bench) (usage, error) {
