@@ -129,6 +129,10 @@ type Source struct {
 	Fresh  bool     // no earlier run of this backup got past the last file, so an existing manifest is rejected
 	Ahead  bool     // a preliminary run on a live node: store only whole segments of append-only and immutable files
 
+	// CutByContent finds what files share with an earlier backup even if it has moved, as the rows of a chain snapshot
+	// do. Each file is read in full, and keeps no holes. Releases before entry version 13 cannot read such a backup.
+	CutByContent bool
+
 	// ReadBack verifies uploaded packs while later ones are still uploading, so that Repository.Readback can skip them.
 	// It needs Options.Cache and a bucket.
 	ReadBack bool

@@ -61,7 +61,8 @@ type writer struct {
 	src         Source
 	sources     []*sourceFile
 	bases       []*base
-	resumed     *resumeIndex
+	resumed     *sumIndex // what earlier runs of this backup have packed
+	cutBase     *sumIndex // nil unless this backup and a base are cut by content
 	journal     *journal
 	packer      *packer
 	tables      *tableWriter
@@ -114,6 +115,13 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 		}
 	}
 	limitOrigins(w.bases, id)
+	version := formatVersion
+	if src.CutByContent {
+		version = cutVersion
+		if w.cutBase, err = indexCutBase(ctx, w.bases); err != nil {
+			return nil, err
+		}
+	}
 	var known map[uint32]record
 	w.journal, known = r.openJournal(id)
 	var highest uint32
@@ -122,7 +130,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 		return nil, err
 	}
 	w.packer = newPacker(r, id, highest, w.journal)
-	w.tables = &tableWriter{r: r, id: id}
+	w.tables = &tableWriter{r: r, id: id, version: version}
 	return w, nil
 }
 
@@ -134,7 +142,7 @@ func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, err
 	}
 	w.progress = newProgress(report, "storing", total)
 	w.m = &manifest{
-		Version: formatVersion, Repository: w.r.format.id, ID: w.id, Ahead: w.src.Ahead, Meta: w.src.Meta,
+		Version: w.tables.version, Repository: w.r.format.id, ID: w.id, Ahead: w.src.Ahead, Meta: w.src.Meta,
 		Files: []file{}, Packs: []packRef{}, Tables: []packRef{},
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -196,8 +204,8 @@ func (w *writer) collect(ctx context.Context) {
 			f.file.First = 0
 		}
 		for i, e := range f.entries {
-			if _, n := f.file.Shift.span(int64(i), f.file.Size); !e.hole() {
-				w.m.Data += n
+			if !e.hole() {
+				w.m.Data += f.file.sizeOf(int64(i), e)
 			}
 		}
 		w.m.Size += f.file.Size
@@ -266,7 +274,7 @@ func (m *manifest) foreignError() error {
 // Their segments may be in different packs.
 func (r *Repository) checkSameContent(ctx context.Context, built, existing *manifest) error {
 	if !slices.EqualFunc(built.Files, existing.Files, func(a, b file) bool {
-		return a.Path == b.Path && a.Dir == b.Dir && a.Size == b.Size && a.Shift == b.Shift
+		return a.Path == b.Path && a.Dir == b.Dir && a.Size == b.Size && a.count() == b.count()
 	}) {
 		return existing.foreignError()
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"roundtable/fsm"
 )
@@ -59,11 +57,8 @@ func (b *base) canReuse(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
-// dropSparsePacks excludes packs of which the base uses less than half, so that their segments are stored again. A pack
-// is kept while any backup refers to one of its segments, and writes to the state file are scattered. Without this
-// step, almost no pack would ever be deleted, and a restore would have to read them all.
-func (b *base) dropSparsePacks(ctx context.Context) error {
-	needed := make([]int64, len(b.m.Packs)) // bytes
+// visitReusable visits each of the base's segments that is in a usable pack.
+func (b *base) visitReusable(ctx context.Context, visit func(entry)) error {
 	for from := int64(0); from < b.m.Entries; from += tableEntries {
 		entries, err := b.entries(ctx, nil, from, min(tableEntries, b.m.Entries-from))
 		if err != nil {
@@ -71,12 +66,26 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 		}
 		for _, e := range entries {
 			if b.canReuse(e) {
-				needed[e.pack] += int64(e.len)
+				visit(e)
 			}
 		}
 	}
+	return nil
+}
+
+// isSparse reports whether a backup that needs so many bytes of a pack should store them again instead.
+func (p packRef) isSparse(needed int64) bool { return needed < p.Size/2 }
+
+// dropSparsePacks excludes packs of which the base uses less than half, so that their segments are stored again. A pack
+// is kept while any backup refers to one of its segments, and writes to the state file are scattered. Without this
+// step, almost no pack would ever be deleted, and a restore would have to read them all.
+func (b *base) dropSparsePacks(ctx context.Context) error {
+	needed := make([]int64, len(b.m.Packs)) // bytes
+	if err := b.visitReusable(ctx, func(e entry) { needed[e.pack] += int64(e.len) }); err != nil {
+		return err
+	}
 	for i, p := range b.m.Packs {
-		b.unusable[i] = b.unusable[i] || needed[i] < p.Size/2
+		b.unusable[i] = b.unusable[i] || p.isSparse(needed[i])
 	}
 	return nil
 }
@@ -254,84 +263,4 @@ func (m match) entries(ctx context.Context, i, n int64) ([]entry, error) {
 		return nil, nil
 	}
 	return all, err
-}
-
-// resumeIndex lists the segments that earlier runs of the same backup have packed, sorted by checksum.
-type resumeIndex struct {
-	entries []entry // their pack field is an index into refs
-	refs    []packRef
-}
-
-func (s *resumeIndex) find(of sum) (entry, packRef, bool) {
-	i, ok := slices.BinarySearchFunc(s.entries, of, func(e entry, of sum) int { return bytes.Compare(e.sum[:], of[:]) })
-	if !ok {
-		return entry{}, packRef{}, false
-	}
-	return s.entries[i], s.refs[s.entries[i].pack], true
-}
-
-// loadResumeIndex indexes the packs of earlier runs, and returns the highest pack number in use. An unreadable pack is
-// left for the sweep to delete.
-func (r *Repository) loadResumeIndex(
-	ctx context.Context, id string, present map[string]int64, known map[uint32]record,
-) (*resumeIndex, uint32, error) {
-	s := &resumeIndex{}
-	highest := uint32(0)
-	var unknown []uint32 // packs that are not in the journal
-	for name, size := range present {
-		prefix, backupID, number, ok := parseNumbered(name)
-		if !ok || prefix != packsPrefix || backupID != id {
-			continue
-		}
-		highest = max(highest, number)
-		if rec, ok := known[number]; ok && rec.size == size {
-			s.add(id, rec)
-		} else {
-			unknown = append(unknown, number)
-		}
-	}
-	var mu sync.Mutex
-	if err := forEach(ctx, r.transfers, unknown, func(ctx context.Context, number uint32) error {
-		rec, ok, err := r.readRecord(ctx, id, number)
-		if ok {
-			mu.Lock()
-			defer mu.Unlock()
-			s.add(id, rec)
-		}
-		return err
-	}); err != nil {
-		return nil, 0, err
-	}
-	slices.SortFunc(s.entries, func(a, b entry) int { return bytes.Compare(a.sum[:], b.sum[:]) })
-	return s, highest, nil
-}
-
-// add appends the segments of a pack, unsorted.
-func (s *resumeIndex) add(id string, rec record) {
-	for _, e := range rec.directory {
-		e.pack = uint32(len(s.refs))
-		s.entries = append(s.entries, e)
-	}
-	s.refs = append(s.refs, packRef{Of: id, Number: rec.number, Size: rec.size, Sum: rec.sum})
-}
-
-// readRecord rebuilds a journal record from its pack. ok is false if the pack is missing or damaged.
-func (r *Repository) readRecord(ctx context.Context, id string, number uint32) (rec record, ok bool, err error) {
-	name := numberedName(packsPrefix, id, number)
-	object, err := r.store.Get(ctx, name)
-	if errors.Is(err, ErrNotFound) {
-		return record{}, false, nil
-	}
-	if err != nil {
-		return record{}, false, fmt.Errorf("read %s: %w", name, err)
-	}
-	rec = record{number: number, size: int64(len(object)), sum: sumOf(object)}
-	body, err := r.keys.open(object)
-	if err == nil {
-		rec.directory, err = parsePack(body)
-	}
-	if err != nil {
-		r.log.Warn("ignoring a pack from an earlier attempt", "object", name, "error", err)
-	}
-	return rec, err == nil, nil
 }

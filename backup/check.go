@@ -14,9 +14,9 @@ import (
 
 // segmentRef identifies a segment of a file and where it is stored.
 type segmentRef struct {
-	entry
-	file    uint32 // index in the manifest
-	segment uint32 // index within the file
+	entry         // always with its size
+	file   uint32 // index in the manifest
+	offset int64  // in the file
 }
 
 // check is one pass over a backup, pack by pack. It normally reads each pack once, and keeps a bounded number of
@@ -98,8 +98,7 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 	data := int64(0)
 	err := c.entries(ctx, func(p segmentRef) error {
 		if !p.hole() {
-			_, n := c.span(p)
-			data += n
+			data += int64(p.size)
 			counts[p.pack]++
 		}
 		return nil
@@ -133,12 +132,6 @@ func (c *check) read(ctx context.Context, counts []int64) error {
 	return c.result()
 }
 
-// span returns the offset of a segment in its file, and its length.
-func (c *check) span(p segmentRef) (offset, n int64) {
-	f := &c.m.Files[p.file]
-	return f.Shift.span(int64(p.segment), f.Size)
-}
-
 func (c *check) packBytes() (n int64) {
 	for _, p := range c.m.Packs {
 		if c.want == nil || c.want(p) {
@@ -155,6 +148,7 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 	number := -1
 	for i := range c.m.Files {
 		f := &c.m.Files[i]
+		var size int64 // of the segments so far
 		for s := range f.count() {
 			tableIndex := int((f.First + s) / tableEntries)
 			if tableIndex != number {
@@ -168,7 +162,9 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 				continue // the damage is already recorded
 			}
 			e := table[(f.First+s)%tableEntries]
-			_, n := f.Shift.span(s, f.Size)
+			offset := size
+			n := f.sizeOf(s, e)
+			size += n
 			if err := e.check(n, c.m.Packs); err != nil {
 				name := numberedName(tablesPrefix, c.m.Tables[tableIndex].Of, c.m.Tables[tableIndex].Number)
 				if err := c.recordDamage(name, err, uint32(i)); err != nil {
@@ -176,7 +172,14 @@ func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error
 				}
 				continue
 			}
-			if err := visit(segmentRef{e, uint32(i), uint32(s)}); err != nil {
+			e.size = uint32(n)
+			if err := visit(segmentRef{e, uint32(i), offset}); err != nil {
+				return err
+			}
+		}
+		if size != f.Size && c.result() == nil { // other damage explains it
+			mismatch := fmt.Errorf("the manifest declares a file of %d bytes, but its segments have %d", f.Size, size)
+			if err := c.recordDamage(c.m.name, mismatch, uint32(i)); err != nil {
 				return err
 			}
 		}
@@ -235,7 +238,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		return err
 	}
 	slices.SortFunc(segmentRefs, func(a, b segmentRef) int {
-		return cmp.Or(cmp.Compare(a.pack, b.pack), cmp.Compare(a.off, b.off), cmp.Compare(a.len, b.len), cmp.Compare(a.file, b.file), cmp.Compare(a.segment, b.segment))
+		return cmp.Or(cmp.Compare(a.pack, b.pack), cmp.Compare(a.off, b.off), cmp.Compare(a.len, b.len), cmp.Compare(a.file, b.file), cmp.Compare(a.offset, b.offset))
 	})
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -300,9 +303,8 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs [
 	}
 	var segment []byte
 	for i, p := range segmentRefs {
-		_, n := c.span(p)
-		if i == 0 || segmentRefs[i-1].entry != p.entry || int64(len(segment)) != n {
-			segment, err = h.segment(body, p.entry, n)
+		if i == 0 || segmentRefs[i-1].entry != p.entry {
+			segment, err = h.segment(body, p.entry, int64(p.size))
 		}
 		if err != nil {
 			if err := c.recordDamage(name, err, p.file); err != nil {

@@ -149,6 +149,9 @@ func TestManifestsThatLie(t *testing.T) {
 		"first":            func(m *manifest) { m.Files[3].First = 2 },
 		"shift":            func(m *manifest) { m.Files[3].Shift = 40 },
 		"no shift":         func(m *manifest) { m.Files[3].Shift = 0 },
+		"cut in version 1": func(m *manifest) { m.Files[3].Shift, m.Files[3].Segments = 0, 1 },
+		"cut with a shift": func(m *manifest) { m.Version, m.Files[3].Segments = cutVersion, 1 },
+		"cut folder":       func(m *manifest) { m.Version, m.Files[0].Segments = cutVersion, 1 },
 		"folder with size": func(m *manifest) { m.Files[0].Size = 1 },
 		"entries":          func(m *manifest) { m.Entries = 1 << 40 },
 		"minus entries":    func(m *manifest) { m.Entries = -1 },
@@ -172,7 +175,7 @@ func TestManifestsThatLie(t *testing.T) {
 		}
 	}
 	newer := sample()
-	newer.Version = 2
+	newer.Version = cutVersion + 1
 	body, err := newer.encode()
 	if err != nil {
 		t.Fatal(err)
@@ -336,7 +339,7 @@ func FuzzTable(f *testing.F) {
 	defer func() { _ = e.Close() }()
 	f.Add(e.EncodeAll(entry{sum: sum{1}, len: 2}.append(entry{}.append(nil)), nil), uint16(2))
 	f.Fuzz(func(t *testing.T, b []byte, n uint16) {
-		entries, err := parseTable(b, int64(n))
+		entries, err := parseTable(b, formatVersion+int(n%2), int64(n))
 		if err == nil && len(entries) != int(n) {
 			t.Fatal(len(entries))
 		}

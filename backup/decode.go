@@ -116,9 +116,9 @@ func (d *manifestDecoder) read(m *manifest) error {
 		default:
 			err = fmt.Errorf("unknown field %.40q", key)
 		}
-		if m.Version > formatVersion { // the version comes first; a newer one may explain any other error
+		if m.Version > cutVersion { // the version comes first; a newer one may explain any other error
 			return fmt.Errorf("%w: it has format version %d, and this release supports up to %d",
-				ErrNewer, m.Version, formatVersion)
+				ErrNewer, m.Version, cutVersion)
 		}
 		if err != nil {
 			return err

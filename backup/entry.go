@@ -35,10 +35,19 @@ type entry struct {
 	pack uint32 // index into the manifest's packs; a pack's directory stores the uncompressed size here
 	off  uint32 // byte offset in the pack
 	len  uint32 // stored size; less than the segment's size if zstd-compressed
+	size uint32 // the segment's size, which a table has only for a file that is cut by content
 }
 
 // entryBytes is the size of an entry in a table, or in a pack's directory: sum, pack, off, len, little endian.
 const entryBytes = 32 + 3*4
+
+// tableEntryBytes returns the size of an entry in the tables of a manifest. From cutVersion on, it ends with its size.
+func tableEntryBytes(version int) int {
+	if version == cutVersion {
+		return entryBytes + 4
+	}
+	return entryBytes
+}
 
 func (e entry) hole() bool { return e.len == 0 }
 
@@ -61,6 +70,8 @@ func entryAt(b []byte) (e entry) {
 // check validates the entry of a segment of n bytes against the manifest's packs.
 func (e entry) check(n int64, packs []packRef) error {
 	switch {
+	case n <= 0 || n > maxSegment:
+		return fmt.Errorf("a segment has an invalid size of %d bytes", n)
 	case e.hole() && e != (entry{}):
 		return errors.New("the entry of a hole is not all zeros")
 	case e.hole():

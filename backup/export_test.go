@@ -116,3 +116,18 @@ func (r *Repository) FormatWithoutMarks() ([]byte, error) {
 	f.check, err = r.keys.seal([]byte(f.id), new(bytes.Buffer))
 	return f.encode(), err
 }
+
+// CommitWithAByteMoved commits a pending backup whose first file claims one byte of the second.
+func (r *Repository) CommitWithAByteMoved(ctx context.Context, id string) error {
+	m, err := r.manifest(ctx, pendingPrefix, id)
+	if err != nil {
+		return err
+	}
+	m.Files[0].Size++
+	m.Files[1].Size--
+	object, err := m.encode()
+	if err != nil {
+		return err
+	}
+	return r.store.Put(ctx, manifestsPrefix+id, object)
+}

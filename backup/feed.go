@@ -28,8 +28,19 @@ type fileWork struct {
 // job is a range of consecutive segments to read.
 type job struct {
 	*fileWork
-	first, n   int64
+	first      int64   // index of the first segment
+	offset     int64   // of that segment in the file
+	results    []entry // the job's part of fileWork.entries
 	candidates []candidate
+}
+
+// sizeOf returns the length of the job's segment i.
+func (j job) sizeOf(i int) int {
+	if size := j.results[i].size; size > 0 { // it was cut by content
+		return int(size)
+	}
+	_, n := j.Shift.span(j.first+int64(i), j.file.Size)
+	return int(n)
 }
 
 // candidate holds the entries that a base (an earlier backup) has at a job's positions. It may not cover the whole job.
@@ -48,9 +59,6 @@ func (w *writer) feed(ctx context.Context) error {
 		}
 		if w.src.Ahead && !f.Dir {
 			k.file.Size, _ = f.Shift.at(f.Shift.whole(f.Size))
-		}
-		if !f.Dir {
-			k.entries = make([]entry, k.file.count())
 		}
 		err := w.plan(ctx, k)
 		if w.src.Ahead && errors.Is(err, fs.ErrNotExist) {
@@ -75,9 +83,13 @@ func (w *writer) feed(ctx context.Context) error {
 
 // plan finds the segments of a file that must be read.
 func (w *writer) plan(ctx context.Context, k *fileWork) error {
-	if len(k.entries) == 0 {
+	if k.file.Size == 0 { // or a folder
 		return nil
 	}
+	if w.src.CutByContent {
+		return w.cut(ctx, k)
+	}
+	k.entries = make([]entry, k.file.count())
 	all := matches(w.bases, k.sourceFile)
 	for _, m := range all {
 		if m.same {
@@ -263,7 +275,8 @@ func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n in
 			count++
 			bytes += size
 		}
-		j := job{fileWork: k, first: first, n: count}
+		offset, _ := k.Shift.at(first)
+		j := job{fileWork: k, first: first, offset: offset, results: k.entries[first : first+count]}
 		for _, m := range all {
 			entries, err := m.entries(ctx, first, count)
 			if err != nil {
@@ -273,17 +286,25 @@ func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n in
 				j.candidates = append(j.candidates, candidate{m.base, entries})
 			}
 		}
-		k.pending.Add(1)
-		select {
-		case w.jobs <- j:
-		case <-ctx.Done():
-			w.release(k)
-			return context.Cause(ctx)
+		if err := w.queue(ctx, j); err != nil {
+			return err
 		}
 		first += count
 		n -= count
 	}
 	return nil
+}
+
+// queue hands a job to the readers.
+func (w *writer) queue(ctx context.Context, j job) error {
+	j.pending.Add(1)
+	select {
+	case w.jobs <- j:
+		return nil
+	case <-ctx.Done():
+		w.release(j.fileWork)
+		return context.Cause(ctx)
+	}
 }
 
 // release is called once for each job and once by feed. The last call closes the file.

@@ -14,8 +14,12 @@ import (
 	"roundtable/internal/hint"
 )
 
-// formatVersion is the version that this release writes, and the newest that it reads.
-const formatVersion = 1
+const (
+	// formatVersion is the version of a repository, of a summary, and of a manifest whose segments have fixed offsets.
+	formatVersion = 1
+	// cutVersion is the version of a manifest whose files may be cut by content. It is the newest that this release reads.
+	cutVersion = 2
+)
 
 // format is the object that marks a store as a repository: a few lines of text, followed by their checksum.
 type format struct {

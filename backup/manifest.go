@@ -43,9 +43,36 @@ type file struct {
 	Size  int64        `json:"size,omitempty"`
 	Shift segmentShift `json:"shift,omitempty"` // determines the segment size
 	First int64        `json:"first,omitempty"` // index of its first table entry; the others follow
+
+	Segments int64 `json:"segments,omitempty"` // their number, if the file is cut by content; Shift is then 0
 }
 
-func (f *file) count() int64 { return f.Shift.count(f.Size) }
+func (f *file) isCutByContent() bool { return f.Segments != 0 }
+
+// count returns the number of segments.
+func (f *file) count() int64 {
+	if f.isCutByContent() {
+		return f.Segments
+	}
+	return f.Shift.count(f.Size)
+}
+
+// sizeOf returns the length of segment i, whose entry is e.
+func (f *file) sizeOf(i int64, e entry) int64 {
+	if f.isCutByContent() {
+		return int64(e.size)
+	}
+	_, n := f.Shift.span(i, f.Size)
+	return n
+}
+
+// hasValidSegments reports whether the file's segments are described in a way that a manifest of this version allows.
+func (f *file) hasValidSegments(version int) bool {
+	if f.isCutByContent() {
+		return version == cutVersion && f.Shift == 0 && f.Segments > 0 && f.Segments <= f.Size
+	}
+	return f.Shift >= minShift && f.Shift <= maxShift
+}
 
 // packRef identifies a pack or a table, with its size and checksum.
 type packRef struct {
@@ -64,7 +91,8 @@ func (m *manifest) encode() ([]byte, error) { return encodeJSON(manifestMagic, m
 
 // check rejects an inconsistent manifest, since anyone with access to the store may have written it.
 func (m *manifest) check() error {
-	if m.Version != formatVersion || m.Entries < 0 || m.Size < 0 || m.Data < 0 {
+	validVersion := m.Version == formatVersion || m.Version == cutVersion
+	if !validVersion || m.Entries < 0 || m.Size < 0 || m.Data < 0 {
 		return errors.New("the manifest has an invalid version, size or segment count")
 	}
 	if err := validID(m.ID); err != nil {
@@ -100,14 +128,13 @@ func (m *manifest) check() error {
 		}
 		if f.Dir {
 			folders[f.Path] = true
-			if f.Size != 0 || f.First != 0 || f.Shift != 0 {
+			if f.Size != 0 || f.First != 0 || f.Shift != 0 || f.Segments != 0 {
 				return fmt.Errorf("the manifest lists segments for the folder %.200q", f.Path)
 			}
 			continue
 		}
 		validSize := f.Size >= 0 && f.Size <= maxSize
-		validShift := f.Shift >= minShift && f.Shift <= maxShift
-		if !validSize || !validShift || f.First != next {
+		if !validSize || !f.hasValidSegments(m.Version) || f.First != next {
 			return fmt.Errorf("the manifest has an invalid size or segment layout for %.200q", f.Path)
 		}
 		next += f.count()

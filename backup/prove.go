@@ -95,6 +95,8 @@ type fileReader struct {
 	file *file
 	pack int // 1-based index of the pack cached in body; 0 if none
 	body []byte
+
+	index, begin int64 // the segment that was read last, and its offset
 }
 
 // readAt returns n bytes starting at off.
@@ -104,13 +106,11 @@ func (f *fileReader) readAt(ctx context.Context, off, n int64) ([]byte, error) {
 	}
 	all := make([]byte, 0, n)
 	for int64(len(all)) < n {
-		i := f.file.Shift.index(off)
-		begin, size := f.file.Shift.span(i, f.file.Size)
-		segment, err := f.segmentAt(ctx, i, size)
+		segment, err := f.segmentAt(ctx, off)
 		if err != nil {
 			return nil, err
 		}
-		part := segment[off-begin:]
+		part := segment[off-f.begin:]
 		part = part[:min(int64(len(part)), n-int64(len(all)))]
 		all = append(all, part...)
 		off += int64(len(part))
@@ -118,12 +118,31 @@ func (f *fileReader) readAt(ctx context.Context, off, n int64) ([]byte, error) {
 	return all, nil
 }
 
-func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, error) {
-	entries, err := f.entries(ctx, nil, f.file.First+i, 1)
+// seek moves to the segment that contains an offset, and returns its entry and size.
+func (f *fileReader) seek(ctx context.Context, off int64) (entry, int64, error) {
+	if off < f.begin {
+		f.index, f.begin = 0, 0
+	}
+	for ; f.index < f.file.count(); f.index++ {
+		entries, err := f.entries(ctx, nil, f.file.First+f.index, 1)
+		if err != nil {
+			return entry{}, 0, err
+		}
+		size := f.file.sizeOf(f.index, entries[0])
+		if off < f.begin+size {
+			return entries[0], size, nil
+		}
+		f.begin += size
+	}
+	return entry{}, 0, &Damage{Backup: f.m.ID, Files: []string{f.file.Path}, Err: errors.New("a file lacks segments")}
+}
+
+// segmentAt returns the segment that contains an offset.
+func (f *fileReader) segmentAt(ctx context.Context, off int64) ([]byte, error) {
+	e, size, err := f.seek(ctx, off)
 	if err != nil {
 		return nil, err
 	}
-	e := entries[0]
 	if err := e.check(size, f.m.Packs); err != nil {
 		return nil, &Damage{Backup: f.m.ID, Files: []string{f.file.Path}, Err: err}
 	}

@@ -56,6 +56,15 @@ func TestRestoreWithoutUs(t *testing.T) {
 		if was, is := onDisk(t, filepath.Join(dir, "state/shared_memory.bin")), onDisk(t, filepath.Join(to, "state/shared_memory.bin")); is > was {
 			t.Errorf("the restored state takes %d bytes, it took %d", is, was)
 		}
+		content := rows(1, 2<<20)
+		commitBackup(t, r, "cut", snapshotSource(t, content))
+		moved := snapshotSource(t, withRowsAdded(content), "cut")
+		commitBackup(t, r, "moved", moved)
+		cutTo := filepath.Join(t.TempDir(), "to")
+		if out, err := python("moved", cutTo); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		equal(t, tree(t, moved.Dir), cutTo)
 		whole, err := os.ReadFile(filepath.Join(at, "manifests/one"))
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -46,27 +47,27 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 			return err
 		}
 	}
-	start, _ := j.Shift.at(j.first)
-	last, n := j.Shift.span(j.first+j.n-1, j.file.Size)
-	size := int(last + n - start)
-	if cap(h.buffer) < size {
-		h.buffer = make([]byte, max(size, readBatch))
+	size := 0
+	for i := range j.results {
+		size += j.sizeOf(i)
 	}
-	all := h.buffer[:size]
-	if err := readFull(j.handle, all, start); err != nil {
+	h.buffer = slices.Grow(h.buffer[:0], max(size, readBatch))
+	rest := h.buffer[:size]
+	if err := readFull(j.handle, rest, j.offset); err != nil {
 		return err
 	}
-	for i := range j.n {
-		off, n := j.Shift.span(j.first+i, j.file.Size)
-		segment := all[off-start:][:n]
-		if !allZero(segment) {
-			e, err := w.segment(ctx, h, segment, j.candidates, i)
+	for i, planned := range j.results {
+		segment := rest[:j.sizeOf(i)]
+		rest = rest[len(segment):]
+		if w.src.CutByContent || !allZero(segment) {
+			e, err := w.segment(ctx, h, segment, j.candidates, int64(i))
 			if err != nil {
 				return err
 			}
-			j.entries[j.first+i] = e
+			e.size = planned.size
+			j.results[i] = e
 		}
-		w.progress.add(n, 0)
+		w.progress.add(int64(len(segment)), 0)
 	}
 	return nil
 }

@@ -171,9 +171,8 @@ func (c *check) alreadyVerified(ref packRef, segmentRefs []segmentRef) bool {
 	}
 	byOffset := func(e entry, off uint32) int { return cmp.Compare(e.off, off) }
 	for _, p := range segmentRefs {
-		_, n := c.span(p)
 		i, found := slices.BinarySearchFunc(rec.directory, p.off, byOffset)
-		if !found || rec.directory[i] != (entry{sum: p.sum, pack: uint32(n), off: p.off, len: p.len}) {
+		if !found || rec.directory[i] != (entry{sum: p.sum, pack: p.size, off: p.off, len: p.len}) {
 			return false
 		}
 	}

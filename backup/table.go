@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -19,6 +20,7 @@ const tableEntries = 1 << 16
 type tableWriter struct {
 	r       *Repository
 	id      string
+	version int // of the manifest
 	encoder *zstd.Encoder
 	sealed  bytes.Buffer
 	plain   []byte
@@ -31,8 +33,11 @@ type tableWriter struct {
 func (t *tableWriter) add(ctx context.Context, entries []entry) error {
 	for _, e := range entries {
 		t.plain = e.append(t.plain)
+		if t.version == cutVersion {
+			t.plain = binary.LittleEndian.AppendUint32(t.plain, e.size)
+		}
 		t.count++
-		if len(t.plain) == tableEntries*entryBytes {
+		if t.count%tableEntries == 0 {
 			if err := t.flush(ctx); err != nil {
 				return err
 			}
@@ -102,7 +107,7 @@ func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, er
 	if err != nil {
 		return nil, err
 	}
-	entries, err := parseTable(body, min(tableEntries, m.Entries-int64(i)*tableEntries))
+	entries, err := parseTable(body, m.Version, min(tableEntries, m.Entries-int64(i)*tableEntries))
 	if err != nil {
 		return nil, &Damage{Backup: m.ID,
 			Objects: []string{numberedName(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)},
@@ -111,19 +116,24 @@ func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, er
 	return entries, nil
 }
 
-func parseTable(body []byte, n int64) ([]entry, error) {
-	d := newDecoder(tableEntries * entryBytes)
+func parseTable(body []byte, version int, n int64) ([]entry, error) {
+	width := int64(tableEntryBytes(version))
+	d := newDecoder(uint64(tableEntries * width))
 	defer d.Close()
-	plain, err := d.DecodeAll(body, make([]byte, 0, n*entryBytes))
+	plain, err := d.DecodeAll(body, make([]byte, 0, n*width))
 	if err != nil {
 		return nil, fmt.Errorf("decompress a table: %w", err)
 	}
-	if int64(len(plain)) != n*entryBytes {
+	if int64(len(plain)) != n*width {
 		return nil, fmt.Errorf("a table of %d bytes cannot have %d entries", len(plain), n)
 	}
 	entries := make([]entry, n)
 	for i := range entries {
-		entries[i] = entryAt(plain[i*entryBytes:])
+		entries[i] = entryAt(plain)
+		if version == cutVersion {
+			entries[i].size = binary.LittleEndian.Uint32(plain[entryBytes:])
+		}
+		plain = plain[width:]
 	}
 	return entries, nil
 }

@@ -50,7 +50,7 @@ func (t *target) close() {
 	}
 }
 
-// page is the granularity, in bytes, at which zeros become holes. Segments are aligned to it.
+// page is the granularity, in bytes, at which zeros become holes. Segments at fixed offsets are aligned to it.
 const page = 4096
 
 // spaceGuard monitors free space on a restore's destination disk, which nodeos and raft also use.
@@ -93,9 +93,9 @@ func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 	if _, err := h.target.fileAt(s, p.file); err != nil {
 		return err
 	}
-	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
+	off := p.offset
 	if s.resuming {
-		if err := h.target.punch(off, n); err != nil {
+		if err := h.target.punch(off, int64(p.size)); err != nil {
 			return err
 		}
 	}
@@ -127,8 +127,7 @@ func (s *restorer) punchIfHole(ctx context.Context, t *target, p segmentRef) err
 	if _, err := t.fileAt(s, p.file); err != nil || ctx.Err() != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
-	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
-	return t.punch(off, n)
+	return t.punch(p.offset, int64(p.size))
 }
 
 // punch punches a hole into the open file, or writes zeros if the file system does not support holes.
@@ -154,12 +153,12 @@ func (t *target) has(s *restorer, p segmentRef) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
+	n := int64(p.size)
 	if int64(cap(t.buffer)) < n {
 		t.buffer = make([]byte, max(n, readBatch))
 	}
 	b := t.buffer[:n]
-	if k, err := f.ReadAt(b, off); int64(k) < n {
+	if k, err := f.ReadAt(b, p.offset); int64(k) < n {
 		if errors.Is(err, io.EOF) {
 			return false, nil
 		}

@@ -7,6 +7,9 @@ import (
 
 // A new backup can build on one of several earlier ones. This file ranks them.
 
+// SnapshotCutsSince is the entry version from which every member can restore a chain snapshot that is cut by content.
+const SnapshotCutsSince = 13
+
 // BackupBase describes an earlier backup in relation to the new one.
 type BackupBase struct {
 	SameKind bool

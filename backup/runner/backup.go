@@ -246,6 +246,7 @@ func (b *backups) write(
 	job.Create = !t.Known
 	job.Source = &backup.Source{
 		Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing, ReadBack: true,
+		CutByContent: t.CutByContent,
 	}
 	if !j.Writing {
 		j.Writing = true

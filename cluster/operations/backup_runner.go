@@ -91,6 +91,8 @@ type BackupTask struct {
 	Dropped []string
 	Cluster string // name of the cluster
 	ChainID string // the cluster's chain; "" if not known yet
+	// CutByContent is set for a chain snapshot once every member can read that format.
+	CutByContent bool
 
 	Measured func(bytes int64) // for a sweep; receives the repository's remaining size; may be nil
 }

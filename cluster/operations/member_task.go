@@ -151,6 +151,7 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 		return BackupTask{}, nil, context.Canceled // the controller ends the run too, so this error is never reported
 	}
 	t := BackupTask{Task: *j.task, Operation: j.op, Kind: j.kind, Record: s.Backups[j.task.Backup], Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID}
+	t.CutByContent = t.Copies == fsm.CopiesSnapshot && s.EntryVersion() >= fsm.SnapshotCutsSince
 	for _, id := range slices.Sorted(maps.Keys(s.Backups)) {
 		b := s.Backups[id]
 		if b.Repository != t.Repository {

@@ -13,7 +13,8 @@ import struct
 import subprocess
 import sys
 
-RUN, LARGEST, TABLE, ENTRY = 1 << 17, 8 << 20, 1 << 16, struct.Struct("<32sIII")
+RUN, LARGEST = 1 << 17, 8 << 20
+ENTRY = {1: struct.Struct("<32sIII"), 2: struct.Struct("<32sIIII")}  # by the manifest's version
 
 
 def pipe(command, data):
@@ -92,15 +93,30 @@ class Repository:
         return manifest
 
 
-def segments(size, shift):
-    """Yields the offset and length of each segment of a file."""
+def fixed_lengths(size, shift):
+    """Yields the length of each segment of a file that is cut at fixed offsets."""
     at, i, length = 0, 0, 1 << shift
     while at < size:
-        yield at, min(length, size - at)
+        yield min(length, size - at)
         at += length
         i += 1
         if i % RUN == 0 and length < LARGEST:
             length *= 2
+
+
+def segments(f, entries):
+    """Yields the offset, length and entry of each segment of a file."""
+    first, size = f.get("first", 0), f.get("size", 0)
+    if "segments" in f:
+        lengths = [entry[4] for entry in entries[first:first + f["segments"]]]
+    else:
+        lengths = list(fixed_lengths(size, f["shift"]))
+    if sum(lengths) != size:
+        sys.exit("the segments of %r have another size than they must" % f["path"])
+    offset = 0
+    for i, length in enumerate(lengths):
+        yield offset, length, entries[first + i]
+        offset += length
 
 
 def safe(path):
@@ -112,21 +128,24 @@ def safe(path):
 
 def restore(repository, backup, folder):
     manifest = repository.manifest(backup)
+    layout = ENTRY.get(manifest["version"])
+    if not layout:
+        sys.exit("the backup has a newer format than this script knows")
     os.makedirs(folder)  # fails if it exists
-    entries = b"".join(inflate(repository.object("tables", t)) for t in manifest["tables"])
-    if len(entries) != manifest["entries"] * ENTRY.size:
+    tables = b"".join(inflate(repository.object("tables", t)) for t in manifest["tables"])
+    if len(tables) != manifest["entries"] * layout.size:
         sys.exit("the tables have another size than they must")
+    entries = list(layout.iter_unpack(tables))
     by_pack = {}  # pack -> (offset in the pack, stored bytes, path, offset in the file, bytes)
     for f in manifest["files"]:
         path = os.path.join(folder, safe(f["path"]))
         if f.get("dir"):
             os.mkdir(path)
             continue
-        size = f.get("size", 0)
         with open(path, "xb") as out:
-            out.truncate(size)
-        for i, (offset, length) in enumerate(segments(size, f["shift"])):
-            _, pack, at, stored = ENTRY.unpack_from(entries, (f.get("first", 0) + i) * ENTRY.size)
+            out.truncate(f.get("size", 0))
+        for offset, length, entry in segments(f, entries):
+            pack, at, stored = entry[1:4]
             if stored:
                 by_pack.setdefault(pack, []).append((at, stored, path, offset, length))
     for pack in sorted(by_pack):
