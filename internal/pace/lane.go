@@ -58,7 +58,7 @@ func (l *Lane) Enter(ctx context.Context, place Place) (leave func(), err error)
 		return nil, err
 	}
 	if rest := l.rest(); rest > batchTime {
-		_ = clock.Sleep(ctx, rest) // a server that stops need not rest
+		_ = clock.Sleep(context.WithoutCancel(ctx), rest) // a client that hangs up must not skip it
 	}
 	l.queue.Yield()
 	began := time.Now()

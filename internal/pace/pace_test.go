@@ -130,8 +130,10 @@ func TestAllWorkEarnsARest(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const pieces = 1000
 			lane, began := NewLane(), time.Now()
+			hungUp, hangUp := context.WithCancel(t.Context())
+			hangUp()
 			for range pieces {
-				leave, _ := lane.Enter(t.Context(), NewPlace())
+				leave, _ := lane.Enter(hungUp, NewPlace())
 				time.Sleep(cost)
 				leave()
 			}
