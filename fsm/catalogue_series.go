@@ -52,7 +52,7 @@ func (s *State) keepTestRestore(b Backup, at int64) {
 }
 
 // recordRepositorySize records the size measured by garbage collection. Whatever the catalogue's backups do not account
-// for is attributed to the data backups, if any, since snapshots rarely share data.
+// for is attributed to the data backups, if any, since they share far more than snapshots do.
 func (s *State) recordRepositorySize(repository string, size int64) {
 	for _, b := range s.Backups { // order does not matter for a sum
 		if b.Repository == repository {
