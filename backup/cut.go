@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -77,14 +78,22 @@ func (w *writer) cut(ctx context.Context, k *fileWork) error {
 // lookUp returns the base's entry for a segment, with the base's index of its pack. For a new segment, it sets only the
 // size.
 func (w *writer) lookUp(segment []byte) entry {
+	var e entry
 	if w.cutBase != nil {
-		if e, _, ok := w.cutBase.find(sumOf(segment)); ok {
-			w.progress.add(int64(len(segment)), 0)
-			e.size = uint32(len(segment))
-			return e
-		}
+		e, _, _ = w.cutBase.find(sumOf(segment))
+		w.reportPass(int64(len(segment)))
 	}
-	return entry{size: uint32(len(segment))}
+	e.size = uint32(len(segment))
+	return e
+}
+
+// reportPass reports that a pass has finished so many bytes. With a base that is cut by content, there are two passes:
+// one looks the segments up, and one keeps or stores them.
+func (w *writer) reportPass(bytes int64) {
+	if w.cutBase != nil {
+		bytes /= 2
+	}
+	w.progress.add(bytes, 0)
 }
 
 // keepDensePacks makes the entries from lookUp refer to the new manifest's packs, or marks them as new. A restore reads
@@ -104,6 +113,7 @@ func (w *writer) keepDensePacks(entries []entry) {
 			entries[i] = entry{size: e.size}
 		default:
 			entries[i].pack = w.packer.refer(packs[e.pack])
+			w.reportPass(int64(e.size))
 		}
 	}
 }
@@ -135,7 +145,8 @@ func indexCutBase(ctx context.Context, bases []*base) (*sumIndex, error) {
 	var newest *base
 	for _, b := range bases {
 		isNewer := newest == nil || b.m.Meta.Created > newest.m.Meta.Created
-		if b.m.Version == cutVersion && isNewer {
+		fitsInMemory := b.m.Entries <= 4*maxCuts // only a forged manifest has more
+		if b.m.Version == cutVersion && isNewer && fitsInMemory {
 			newest = b
 		}
 	}
@@ -144,6 +155,10 @@ func indexCutBase(ctx context.Context, bases []*base) (*sumIndex, error) {
 	}
 	index := &sumIndex{refs: newest.m.Packs}
 	err := newest.visitReusable(ctx, func(e entry) { index.entries = append(index.entries, e) })
+	if _, isDamaged := errors.AsType[*Damage](err); isDamaged {
+		newest.r.log.Warn("an earlier backup is not used", "backup", newest.m.ID, "error", err)
+		return nil, nil
+	}
 	index.sort()
 	return index, err
 }

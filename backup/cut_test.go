@@ -64,6 +64,13 @@ func TestAScatteredChangeKeepsNoOldPack(t *testing.T) {
 	content := rows(1, 4<<20)
 	commitBackup(t, r, "one", snapshotSource(t, content))
 	next := snapshotSource(t, slices.Concat(content[:1<<20], rows(2, 3<<20)), "one")
+	var last backup.Progress
+	if _, err := r.Backup(t.Context(), "two", next, func(p backup.Progress) { last = p }); err != nil {
+		t.Fatal(err)
+	}
+	if last.Total > int64(len(content)) {
+		t.Errorf("the progress counts %d bytes of %d", last.Total, len(content))
+	}
 	if two := commitBackup(t, r, "two", next); len(two.Bases) > 0 {
 		t.Errorf("a restore reads a pack of %v, for a quarter of it", two.Bases)
 	}

@@ -67,7 +67,7 @@ func (w *writer) runJob(ctx context.Context, h *buffers, j job) error {
 			e.size = planned.size
 			j.results[i] = e
 		}
-		w.progress.add(int64(len(segment)), 0)
+		w.reportPass(int64(len(segment)))
 	}
 	return nil
 }
