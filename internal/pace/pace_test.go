@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"runtime"
+	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -51,6 +52,32 @@ func TestOtherSocketsOvertakeTheQueue(t *testing.T) {
 	_, _ = r.Read(make([]byte, 1))
 	if got, want := begun.Load()-readyAt, int32(4*batchTime/cost); got > want {
 		t.Errorf("%d requests went ahead of a ready socket, want at most %d", got, want)
+	}
+}
+
+// Clients that have waited long and come back, as in a crowd of TLS handshakes, must not be let go all at once.
+func TestFewStepsAreRunnableAtATime(t *testing.T) {
+	useOneProcessor(t)
+	const clientCount, steps, cost = 100, 5, batchTime / 2
+	var q Queue
+	var clients sync.WaitGroup
+	var most atomic.Uint64
+	for range clientCount {
+		clients.Go(func() {
+			runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+			for step := range steps {
+				q.Yield()
+				metrics.Read(runnable)
+				if step > 0 { // at first, clients are runnable because they have not begun
+					most.Store(max(most.Load(), runnable[0].Value.Uint64()))
+				}
+				keepBusy(cost)
+			}
+		})
+	}
+	clients.Wait()
+	if got := most.Load(); got > clientCount/3 {
+		t.Errorf("%d goroutines were runnable at once, of %d clients", got, clientCount)
 	}
 }
 

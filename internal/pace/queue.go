@@ -9,8 +9,11 @@
 package pace
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // batchTime is how long a queue lets steps begin before it waits for a poll again.
@@ -19,14 +22,18 @@ const batchTime = time.Millisecond
 // Queue lets steps go on in the order of their arrival. A step holds no lock, so one that blocks delays no other. The
 // zero value is ready for use.
 type Queue struct {
-	mu       sync.Mutex // held by the goroutine that is next
+	// next is held by the goroutine that is next. It is no sync.Mutex: after a long wait, that runs each waiter before
+	// its predecessor has done its step, so that all would pass within one batch.
+	next     *semaphore.Weighted
+	makeNext sync.Once
 	polledAt time.Time
 }
 
 // Yield waits until the caller may do a step of a few milliseconds at most.
 func (q *Queue) Yield() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	q.makeNext.Do(func() { q.next = semaphore.NewWeighted(1) })
+	_ = q.next.Acquire(context.Background(), 1) // fails only if the context ends
+	defer q.next.Release(1)
 	if time.Since(q.polledAt) >= batchTime {
 		awaitPoll()
 		q.polledAt = time.Now()
