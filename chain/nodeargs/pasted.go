@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"roundtable/internal/textfile"
 )
@@ -29,7 +30,12 @@ func isFreeText(option string) bool {
 // CleanINI undoes the special spaces and invisible characters in a config.ini, except in paths, free text and comments.
 func CleanINI(text string) string {
 	var clean strings.Builder
+	clean.Grow(len(text))
 	for line := range strings.Lines(text) {
+		if !strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII }) { // nearly every line
+			clean.WriteString(line)
+			continue
+		}
 		setting, _, _ := strings.Cut(line, "#")
 		key, _, _ := strings.Cut(setting, "=")
 		cleaned := setting
