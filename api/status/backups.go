@@ -115,6 +115,9 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	switch b.State {
 	case fsm.BackupDone:
 		s.Good++
+		if b.Suspect {
+			s.Suspect++
+		}
 		if s.Good == 1 {
 			s.Newest = b
 			s.Last = b.ID

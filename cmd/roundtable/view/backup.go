@@ -129,8 +129,11 @@ func backupSummary(b wire.BackupStanding) string {
 	if b.Last == "" {
 		text += "no good backup yet"
 	} else {
-		text += fmt.Sprintf("%s ago, %d good, %s stored", Age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good,
-			Size(b.Stored))
+		text += fmt.Sprintf("%s ago, %d good", Age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good-b.Suspect)
+		if b.Suspect > 0 {
+			text += fmt.Sprintf(", %d suspect", b.Suspect)
+		}
+		text += fmt.Sprintf(", %s stored", Size(b.Stored))
 		if b.Verified == "" {
 			text += ", none re-verified"
 		}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -22,5 +23,12 @@ func TestADamagedBackupShowsNoExpiry(t *testing.T) {
 		if got := BackupExpiry(c.backup, now); got != c.want {
 			t.Errorf("%+v: got %q, want %q", c.backup, got, c.want)
 		}
+	}
+}
+
+func TestASuspectBackupIsNotCalledGood(t *testing.T) {
+	got := backupSummary(wire.BackupStanding{Last: "b", Good: 3, Suspect: 2})
+	if !strings.Contains(got, "1 good, 2 suspect") {
+		t.Errorf("got %q", got)
 	}
 }
