@@ -56,6 +56,11 @@ func TestRestoreWithoutUs(t *testing.T) {
 		if was, is := onDisk(t, filepath.Join(dir, "state/shared_memory.bin")), onDisk(t, filepath.Join(to, "state/shared_memory.bin")); is > was {
 			t.Errorf("the restored state takes %d bytes, it took %d", is, was)
 		}
+		for _, mistake := range [][]string{{"two"}, {"two", to}, {"three", to + "3"}} {
+			if out, err := python(mistake...); err == nil || strings.Contains(out, "Traceback") {
+				t.Errorf("%v: got %v and %q, want a plain error", mistake, err, out)
+			}
+		}
 		content := rows(1, 2<<20)
 		commitBackup(t, r, "cut", snapshotSource(t, content))
 		moved := snapshotSource(t, withRowsAdded(content), "cut")

@@ -175,10 +175,12 @@ def main():
     parser.add_argument("folder", nargs="?", help="where to restore it: a folder that is not there yet")
     parser.add_argument("--identity", help="age's identity file, for an encrypted repository")
     a = parser.parse_args()
+    if a.backup and not a.folder:
+        parser.error("name the folder to restore into")
     if a.identity and os.path.isfile(a.identity):
         check_age(a.identity)
     repository = Repository(a.repository, a.identity)
-    if a.backup and a.folder:
+    if a.backup:
         restore(repository, a.backup, a.folder)
         return
     damaged = []
@@ -194,4 +196,7 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except OSError as e:
+        sys.exit(str(e))
