@@ -158,6 +158,5 @@ func (c *chain) snapshot(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Println(path)
 	return os.Rename(s.Path, path)
 }

@@ -30,7 +30,7 @@ func withLines(all []byte, before, lines string) []byte {
 	return bytes.Replace(all, []byte(before), []byte(lines+before), 1)
 }
 
-// BenchmarkMemoryOfABIs has up to 50,000 different ABIs of 4 KiB, which are 195 MiB, and restarts the reader and its node.
+// BenchmarkMemoryOfABIs has up to 50,000 different ABIs of 4 KiB, or 195 MiB, and restarts the reader and its node.
 func BenchmarkMemoryOfABIs(b *testing.B) {
 	for _, count := range []int{5000, 50_000} {
 		b.Run(fmt.Sprint("ABIs=", count), func(b *testing.B) { startWithABIs(b, count) })
