@@ -3,6 +3,7 @@ package backup_test
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -16,6 +17,7 @@ import (
 	"filippo.io/age"
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
+	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
 )
@@ -167,14 +169,28 @@ func tree(t testing.TB, dir string) map[string]fileFacts {
 	return all
 }
 
-// onDisk returns the disk space that a file takes, in bytes.
-func onDisk(t testing.TB, path string) int64 {
+// onDisk returns the bytes of a file that are no hole. Its block count would also have the file system's own index,
+// whose size depends on when the data was written back.
+func onDisk(t testing.TB, path string) (bytes int64) {
 	t.Helper()
-	var s syscall.Stat_t
-	if err := syscall.Stat(path, &s); err != nil {
+	f, err := os.Open(path)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return s.Blocks * 512
+	defer f.Close()
+	for end := int64(0); ; {
+		start, err := f.Seek(end, unix.SEEK_DATA)
+		if errors.Is(err, syscall.ENXIO) { // no more data
+			return bytes
+		}
+		if err == nil {
+			end, err = f.Seek(start, unix.SEEK_HOLE)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		bytes += end - start
+	}
 }
 
 func equal(t testing.TB, want map[string]fileFacts, dir string) {
