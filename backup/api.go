@@ -148,10 +148,11 @@ type Info struct {
 	ID       string   `json:"id"`
 	Meta     Meta     `json:"meta"`
 	Files    int      `json:"files"`
-	Size     int64    `json:"size"`   // bytes in all files, including holes
-	Data     int64    `json:"data"`   // Size without the holes
-	Disk     int64    `json:"disk"`   // upper bound on the bytes that a restore writes, in whole pages
-	Stored   int64    `json:"stored"` // size of the objects that this backup added to the repository
+	Size     int64    `json:"size"`            // bytes in all files, including holes
+	Data     int64    `json:"data"`            // Size without the holes
+	Disk     int64    `json:"disk"`            // upper bound on the bytes that a restore writes, in whole pages
+	Stored   int64    `json:"stored"`          // size of the objects that this backup added to the repository
+	Needs    int64    `json:"needs,omitempty"` // Stored, plus the objects that it shares; 0 unless it is cut by content
 	Bases    []string `json:"bases,omitempty"`
 	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }

@@ -50,6 +50,9 @@ func TestASnapshotStoresOnlyWhatChanged(t *testing.T) {
 		if two.Stored > one.Stored/10 {
 			t.Errorf("the second snapshot stored %d bytes, want at most a tenth of the first's %d", two.Stored, one.Stored)
 		}
+		if two.Needs < one.Stored*9/10 || two.Needs > one.Stored+two.Stored {
+			t.Errorf("the second snapshot needs %d bytes, want about the first's %d", two.Needs, one.Stored)
+		}
 		sweep(t, r, backup.Keep{Keep: []string{"two"}, Drop: []string{"one"}})
 		r.SetPass(50)
 		if err := r.Verify(t.Context(), "two", nil); err != nil {

@@ -200,13 +200,20 @@ func (m *manifest) info() Info {
 	}
 	i.Disk = m.Data + page*int64(len(m.Files))
 	others := map[string]bool{}
+	shared := int64(0)
 	for p := range m.refs() {
 		if p.Of == m.ID {
 			i.Stored += p.Size
-		} else if !others[p.Of] {
+			continue
+		}
+		shared += p.Size
+		if !others[p.Of] {
 			others[p.Of] = true
 			i.Bases = append(i.Bases, p.Of)
 		}
+	}
+	if m.Version == cutVersion {
+		i.Needs = i.Stored + shared
 	}
 	slices.Sort(i.Bases)
 	return i

@@ -77,8 +77,8 @@ type Repository struct {
 	KeepMonthly int `toml:"keep_monthly" shared:"retention"`
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
-	// expire the oldest backups kept by the other rules until the rest fit within this size; counts only the bytes that
-	// each backup added to the repository
+	// expire the oldest backups kept by the other rules until the rest fit within this size; a `snapshot` counts with
+	// all the data that it needs, a `data` backup only with what it added to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
 	// upload rate limit in bytes per second, such as "20MiB"; if set, uploads do not yield to other traffic; default:
 	// no limit

@@ -10,6 +10,14 @@ import (
 // SnapshotCutsSince is the entry version from which every member can restore a chain snapshot that is cut by content.
 const SnapshotCutsSince = 13
 
+// MaySharePacks reports whether two chain snapshots that were made at these times, in Unix ms, may share data. One
+// damaged pack spoils every backup that needs it, so each week, from Monday in UTC, begins with a whole snapshot.
+func MaySharePacks(a, b int64) bool {
+	const day = 24 * 60 * 60 * 1000
+	const sinceMonday = 3 * day // Unix time began on a Thursday
+	return (a+sinceMonday)/(7*day) == (b+sinceMonday)/(7*day)
+}
+
 // BackupBase describes an earlier backup in relation to the new one.
 type BackupBase struct {
 	SameKind bool

@@ -61,10 +61,14 @@ type BackupContents struct {
 	Data     int64  `json:"data"`     // bytes, excluding sparse holes
 	Stored   int64  `json:"stored"`   // bytes that it added to the repository
 	Manifest string `json:"manifest"` // hash of the manifest object
+
+	// Needs is Stored plus what a chain snapshot shares with earlier ones, which stays when those expire. It is 0 for
+	// other backups. Since version 13.
+	Needs int64 `json:"needs,omitempty"`
 }
 
 func (c BackupContents) check(chain string) error {
-	negativeSize := c.Size < 0 || c.Data < 0 || c.Stored < 0
+	negativeSize := c.Size < 0 || c.Data < 0 || c.Stored < 0 || c.Needs < 0
 	switch {
 	case !isSHA256(c.ChainID):
 		return ErrBackup.with("malformed chain ID %q", clip(c.ChainID))

@@ -1,6 +1,8 @@
 package fsm
 
-func (c PutBackup) minVersion() uint32 { return versionIf(12, c.From != "") }
+func (c PutBackup) minVersion() uint32 {
+	return max(versionIf(12, c.From != ""), versionIf(SnapshotCutsSince, c.Backup.Of.Needs != 0))
+}
 
 // moveBackup lists a backup in the repository where a scan has found it, which may be its former one with a new name,
 // or a copy of that. The entry keeps its settings and any known damage, but no verification, since these may be other

@@ -38,7 +38,8 @@ func (CancelOperation) Kind() string { return "operation.cancel" }
 
 func (c ReportOperation) minVersion() uint32 {
 	return max(versionIf(4, c.Stored != nil || c.Damaged), versionIf(detailsVersion, c.Summary != "" || c.Cause != ""),
-		versionIf(7, c.Deadline != 0), versionIf(backupCostSince, c.Remaining != 0))
+		versionIf(7, c.Deadline != 0), versionIf(backupCostSince, c.Remaining != 0),
+		versionIf(SnapshotCutsSince, c.Stored != nil && c.Stored.Needs != 0))
 }
 
 func (c CancelOperation) minVersion() uint32 { return versionIf(8, c.EndBy != 0) }

@@ -505,7 +505,7 @@ func storedOf(i backup.Info) fsm.BackupContents {
 	return fsm.BackupContents{
 		ChainID: m.ChainID, First: m.First, Head: m.Head, HeadID: m.HeadID, HeadTime: m.HeadTime, LIB: m.LIB,
 		Version: m.NodeVersion,
-		Files:   int64(i.Files), Size: i.Size, Data: i.Data, Stored: i.Stored, Manifest: i.Manifest,
+		Files:   int64(i.Files), Size: i.Size, Data: i.Data, Stored: i.Stored, Needs: i.Needs, Manifest: i.Manifest,
 	}
 }
 

@@ -384,6 +384,23 @@ func TestExpired(t *testing.T) {
 	}
 }
 
+func TestKeepBytesCountsWhatASnapshotShares(t *testing.T) {
+	c := config.Default()
+	c.Manager.Home = t.TempDir()
+	v := noderig.Must[*Runner](t)(Open(new(local.Node), fixed{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
+	c.Backup.Repositories = map[string]config.Repository{"main": {KeepLast: 9, KeepBytes: 250}}
+	var list []fsm.Backup
+	for i, id := range []string{"a", "b", "c"} {
+		list = append(list, fsm.Backup{
+			ID: id, Repository: "main", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Created: int64(i + 1),
+			Of: fsm.BackupContents{Stored: 10, Needs: 100},
+		})
+	}
+	if got, want := v.Expired("main", list, time.UnixMilli(10)), []string{"a"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestWantedFirst: where there is not room for all, the newest of each kind comes in, and then what is newest.
 func TestWantedFirst(t *testing.T) {
 	var all []backup.Info

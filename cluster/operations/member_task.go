@@ -169,6 +169,11 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 			t.Drops = append(t.Drops, id)
 		}
 	}
+	if t.CutByContent {
+		t.Bases = slices.DeleteFunc(t.Bases, func(id string) bool {
+			return !fsm.MaySharePacks(s.Backups[id].Created, t.Record.Created)
+		})
+	}
 	// Order matters: the backup engine examines only the first few bases.
 	fsm.SortBackupBases(t.Bases, func(id string) fsm.BackupBase {
 		b := s.Backups[id]
@@ -507,6 +512,9 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 func (c *taskMember) addToCatalogue(ctx context.Context, j *stepRun, put fsm.PutBackup) error {
 	put.Operation = j.op
 	put.Incarnation = c.incarnation
+	if s, _ := c.cluster.View(); s.EntryVersion() < fsm.SnapshotCutsSince { // a newer cluster may have made the backup
+		put.Backup.Of.Needs = 0
+	}
 	return c.changeCatalogue(ctx, put)
 }
 

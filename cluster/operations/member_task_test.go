@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -317,6 +318,31 @@ func TestWhatABackupMayReferTo(t *testing.T) {
 		got := v.tasks[slices.Index(v.calls, "prepare")]
 		if want := []string{"6", "3", "2", "7", "1"}; !got.Known || !slices.Equal(got.Bases, want) {
 			t.Errorf("known %v, %v, want %v", got.Known, got.Bases, want)
+		}
+	})
+}
+
+func TestASnapshotSharesNothingWithAnotherWeek(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		monday := time.Date(2027, time.January, 11, 0, 0, 0, 0, time.UTC)
+		w := backup(fsm.CopiesSnapshot, fsm.StepStore, "b")
+		_, v := worksTask(t, w, func(*memberFixture, *fakeVault) {
+			for id, m := range w.s.Members {
+				m.EntryVersion = fsm.SnapshotCutsSince
+				w.s.Members[id] = m
+			}
+			created := map[string]time.Duration{"done": -time.Minute, "monday": time.Minute, tasked: 6 * 24 * time.Hour}
+			for id, after := range created {
+				b := cmp.Or(w.s.Backups[id], w.s.Backups["done"])
+				b.ID = id
+				b.Created = monday.Add(after).UnixMilli()
+				w.s.Backups[id] = b
+			}
+		})
+		advanceTime(time.Second)
+		got := v.tasks[slices.Index(v.calls, "store")]
+		if want := []string{"monday"}; !got.CutByContent || !slices.Equal(got.Bases, want) {
+			t.Errorf("got the bases %v, cut by content: %v; want %v", got.Bases, got.CutByContent, want)
 		}
 	})
 }
