@@ -192,7 +192,7 @@ func (b *backups) sweep(
 	if t.Measured != nil {
 		t.Measured(swept.Remaining)
 	}
-	summary := fmt.Sprintf("removed %d backups and %d packs, freeing %s",
+	summary := fmt.Sprintf("removed %d backups and %d objects of data, freeing %s",
 		len(swept.Gone), swept.Packs, textutil.FormatSize(swept.Bytes))
 	if swept.Failed > 0 {
 		summary += fmt.Sprintf("; %d objects could not be removed, and the next sweep will retry: %s",
@@ -249,7 +249,7 @@ func (b *backups) expired(repository string, list []fsm.Backup, at time.Time) []
 	for _, item := range list {
 		if item.Repository == repository && item.State == fsm.BackupDone {
 			kept = append(kept, backup.Kept{
-				ID: item.ID, Kind: item.Copies, Created: item.Created, Stored: item.Of.Stored,
+				ID: item.ID, Kind: item.Copies, Created: item.Created, Stored: max(item.Of.Stored, item.Of.Needs),
 				Pinned: item.Pinned || item.Expires != 0,
 			})
 		}
