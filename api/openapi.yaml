@@ -2124,8 +2124,8 @@ components:
         last_at: {type: string, description: Its completion time}
         age_seconds: {type: number, description: "Its age; -1: no backup"}
         verified: {type: string, description: Last successful verification of a valid backup}
-        good: {type: integer, description: Number of restorable backups}
-        suspect: {type: integer, description: How many of those may share the damage of another backup}
+        good: {type: integer, description: Number of backups that are neither damaged nor suspect}
+        suspect: {type: integer, description: Number of backups that may share the damage of another}
         stored: {type: integer, format: int64, description: "Bytes that this kind takes in the repository, including what it shares with removed backups"}
         running: {type: array, items: {type: string}, description: "IDs of running backups"}
         damaged: {type: array, items: {type: string}, description: "IDs of damaged backups"}

@@ -44,6 +44,7 @@ type BackupSummary struct {
 	VerifiedAt int64                   // the Verified field as Unix ms
 	States     map[fsm.BackupState]int // the number of backups in each state
 
+	newestDone      fsm.Backup // like Newest, but it may be suspect
 	failedOperation uint64
 	oldest          int64 // when the oldest valid backup finished, in Unix ms
 	trackedSince    int64 // fsm.BackupSeries.Since; 0 if unknown
@@ -90,7 +91,7 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 		if o.Kind != fsm.KindBackup || !failed(o) {
 			continue
 		}
-		if s := summaries[key{o.Task.Repository, o.Task.Copies}]; s != nil && s.Failed == "" && o.Ended > s.Newest.Ended {
+		if s := summaries[key{o.Task.Repository, o.Task.Copies}]; s != nil && s.Failed == "" && o.Ended > s.newestDone.Ended {
 			s.setFailure(o.Task.Backup, o.Reason, o.ID)
 		}
 	}
@@ -114,25 +115,27 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	s.Stored += b.Of.Stored
 	switch b.State {
 	case fsm.BackupDone:
-		s.Good++
+		s.newestDone = cmp.Or(s.newestDone, b)
+		s.oldest = b.Ended
+		s.VerifiedAt = max(s.VerifiedAt, b.Verified)
+		s.Verified = wire.FormatMillis(s.VerifiedAt)
 		if b.Suspect {
 			s.Suspect++
+			return
 		}
+		s.Good++
 		if s.Good == 1 {
 			s.Newest = b
 			s.Last = b.ID
 			s.LastAt = wire.FormatMillis(b.Ended)
 			s.AgeSeconds = max(FormatSeconds(b.Ended, now), 0)
 		}
-		s.oldest = b.Ended
-		s.VerifiedAt = max(s.VerifiedAt, b.Verified)
-		s.Verified = wire.FormatMillis(s.VerifiedAt)
 	case fsm.BackupRunning:
 		s.Running = append(s.Running, b.ID)
 	case fsm.BackupDamaged:
 		s.Damaged = append(s.Damaged, b.ID)
 	case fsm.BackupFailed:
-		if s.Good == 0 && s.Failed == "" {
+		if s.newestDone.ID == "" && s.Failed == "" {
 			s.setFailure(b.ID, b.Fault, b.Operation)
 		}
 	}

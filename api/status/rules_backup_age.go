@@ -56,7 +56,7 @@ func (s *Snapshot) lastRanOtherTask(p fsm.Plan) bool {
 // newestBackup returns when the newest good backup matching a task ended, in Unix ms; 0 if there is none.
 func (s *Snapshot) newestBackup(t fsm.Task) (ended int64) {
 	for _, b := range s.State.Backups {
-		if b.State == fsm.BackupDone && b.Repository == t.Repository && b.Copies == t.Copies {
+		if b.State == fsm.BackupDone && !b.Suspect && b.Repository == t.Repository && b.Copies == t.Copies {
 			ended = max(ended, b.Ended)
 		}
 	}
@@ -78,7 +78,7 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 		since := s.unverifiedSince(p, b)
 		if s.hasMissedRuns(p, max(since, fsm.VerifyNotBefore(s.State, p.Task, b.Kind)), runs) {
 			overdue = append(overdue, "no "+b.Kind+" backup has been verified since "+timeText(since))
-			commands = append(commands, "roundtable backup verify "+b.Last+" --wait")
+			commands = append(commands, "roundtable backup verify "+b.newestDone.ID+" --wait")
 		}
 	}
 	if len(overdue) > 0 {

@@ -35,7 +35,7 @@ type Backup struct {
 	Why         string          `json:"why,omitempty"`      // why it expired
 }
 
-// BackupStanding summarizes the backups of one kind in one repository. A good backup is one that can be restored.
+// BackupStanding summarizes the backups of one kind in one repository. A good backup is neither damaged nor suspect.
 type BackupStanding struct {
 	Repository string   `json:"repository"`
 	Kind       string   `json:"kind"`                // data, snapshot
@@ -44,7 +44,7 @@ type BackupStanding struct {
 	AgeSeconds float64  `json:"age_seconds"`         // its age; -1 if there is none
 	Verified   string   `json:"verified,omitempty"`  // when a good backup was last verified
 	Good       int      `json:"good"`                // number of good backups
-	Suspect    int      `json:"suspect,omitempty"`   // how many of those may share the damage of another
+	Suspect    int      `json:"suspect,omitempty"`   // number of backups that may share the damage of another
 	Stored     int64    `json:"stored"`              // bytes that these backups use in the repository
 	Running    []string `json:"running,omitempty"`   // ids
 	Damaged    []string `json:"damaged,omitempty"`   // ids

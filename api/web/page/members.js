@@ -125,7 +125,7 @@ function backups(list = []) {
   if (!list.length) return 'No backups yet.'
   const trouble = (id, text) => id && {...linkTo('backup', id, text), tone: 'bad'}
   const kinds = list.map(b => {
-    const newest = b.age_seconds < 0 ? `no ${b.kind} backup yet` : `${b.kind} ${formatDuration(b.age_seconds * 1000)} ago`
+    const newest = b.age_seconds < 0 ? `no ${b.suspect ? 'good ' : ''}${b.kind} backup yet` : `${b.kind} ${formatDuration(b.age_seconds * 1000)} ago`
     return joined([
       linkTo('backup', b.last, newest) || newest, b.verified && `verified ${formatAgo(b.verified)}`,
       linkTo('backup', b.running?.[0], 'one is running'), trouble(b.failed, 'the latest failed'),

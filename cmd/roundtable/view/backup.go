@@ -129,14 +129,14 @@ func backupSummary(b wire.BackupStanding) string {
 	if b.Last == "" {
 		text += "no good backup yet"
 	} else {
-		text += fmt.Sprintf("%s ago, %d good", Age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good-b.Suspect)
-		if b.Suspect > 0 {
-			text += fmt.Sprintf(", %d suspect", b.Suspect)
-		}
+		text += fmt.Sprintf("%s ago, %d good", Age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good)
 		text += fmt.Sprintf(", %s stored", Size(b.Stored))
 		if b.Verified == "" {
 			text += ", none re-verified"
 		}
+	}
+	if b.Suspect > 0 {
+		text += fmt.Sprintf(", %d suspect", b.Suspect)
 	}
 	for _, g := range formatGroups([]group{{"in progress", b.Running}, {"DAMAGED", b.Damaged}}) {
 		text += ", " + g

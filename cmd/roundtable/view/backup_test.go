@@ -27,8 +27,8 @@ func TestADamagedBackupShowsNoExpiry(t *testing.T) {
 }
 
 func TestASuspectBackupIsNotCalledGood(t *testing.T) {
-	got := backupSummary(wire.BackupStanding{Last: "b", Good: 3, Suspect: 2})
-	if !strings.Contains(got, "1 good, 2 suspect") {
+	got := backupSummary(wire.BackupStanding{Suspect: 2})
+	if !strings.Contains(got, "no good backup yet, 2 suspect") {
 		t.Errorf("got %q", got)
 	}
 }
