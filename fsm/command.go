@@ -132,6 +132,10 @@ var kinds = map[string]struct {
 	ReschedulePlan{}.Kind(): {decoder[ReschedulePlan], rescheduleSince},
 
 	ExplainOutage{}.Kind(): {decoder[ExplainOutage], OutagesSince},
+
+	HoldCluster{}.Kind():       {decoder[HoldCluster], HoldSince},
+	EndHold{}.Kind():           {decoder[EndHold], HoldSince},
+	ConfirmGeneration{}.Kind(): {decoder[ConfirmGeneration], HoldSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {
@@ -232,7 +236,7 @@ func (s *State) Apply(e Entry) (*State, Result) {
 		return &next, before
 	}
 	var refusal *Refusal
-	if err := e.Command.apply(&next, e); err != nil {
+	if err := next.applyCommand(e); err != nil {
 		if !errors.As(err, &refusal) {
 			panic(fmt.Sprintf("fsm: %s refused with an error that is not a *Refusal: %v", e.Command.Kind(), err))
 		}

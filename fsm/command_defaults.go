@@ -6,6 +6,9 @@ func (AbandonAttempt) minVersion() uint32    { return 0 }
 func (AdvanceOperation) minVersion() uint32  { return 0 }
 func (BoundLostLog) minVersion() uint32      { return 0 }
 func (ConfirmLog) minVersion() uint32        { return 0 }
+func (ConfirmGeneration) minVersion() uint32 { return 0 }
+func (EndHold) minVersion() uint32           { return 0 }
+func (HoldCluster) minVersion() uint32       { return 0 }
 func (CorrectTimes) minVersion() uint32      { return 0 }
 func (DropBackup) minVersion() uint32        { return 0 }
 func (EndMaintenance) minVersion() uint32    { return 0 }
@@ -49,6 +52,9 @@ func (c BoundLostLog) clipped() Command      { return c }
 func (c AllowSigning) clipped() Command      { return c }
 func (c CommitTransaction) clipped() Command { return c }
 func (c ConfirmLog) clipped() Command        { return c }
+func (c ConfirmGeneration) clipped() Command { return c }
+func (c EndHold) clipped() Command           { return c }
+func (c HoldCluster) clipped() Command       { return c }
 func (c CorrectTimes) clipped() Command      { return c }
 func (c DropBackup) clipped() Command        { return c }
 func (c EndMaintenance) clipped() Command    { return c }

@@ -263,6 +263,8 @@ func frozenStepsOfVersion13() []step {
 		l := s.Lease
 		return Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last, Cause: ReleaseStop, Reason: "it stops"}
 	}
+	reclaim := func(s *State) Command { return Reclaim{Yield: s.Yielded.Index, Grant: ptr(grantAgain(s).(Grant))} }
+	confirmGeneration := func(s *State) Command { return ConfirmGeneration{Number: s.Generation.Number} }
 	withProgram := func(s *State) Command {
 		put := putJob(byCommand)(s).(PutJob)
 		put.Program = "0123456789abcdef"
@@ -276,6 +278,7 @@ func frozenStepsOfVersion13() []step {
 		putJob(pays), fire, signTx("e"), succeed, as(RemoveJob{ID: "j"}), putJob(pays), fire,
 		as(RemoveJob{ID: "j"}), withProgram, request, fire,
 		reportOn(0, ReportAttempt{State: ` "***KEY***"`, Items: []Item{{Place: "***KEY***", Verbatim: true}}}),
+		as(HoldCluster{Later: 5000}), request, as(EndHold{Hold: 1}), reclaim, request, confirmGeneration,
 	)
 }
 

@@ -89,6 +89,10 @@ type State struct {
 
 	// Entry version 13.
 	FormerPayments []Payment `json:"former_payments,omitempty"` // of removed and changed jobs, bounded
+
+	Hold       *Hold            `json:"hold,omitempty"`
+	Generation Generation       `json:"generation,omitzero"`
+	Overlays   []OverlayVersion `json:"overlays,omitempty"` // oldest first, bounded; read them with OverlayVersions
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -35,8 +35,8 @@ type Yield struct {
 const conditionalYieldSince = 13
 
 // Reclaim takes production back, once an operator has confirmed that the other node is stopped. It also grants the lease,
-// unless a member still holds it. Yield must equal Yielded.Index, so that a delayed Reclaim cannot end a later yield.
-// Since version 5.
+// unless a member still holds it, and ends a Hold. Yield must equal Yielded.Index, so that a delayed Reclaim cannot
+// end a later yield. Since version 5.
 type Reclaim struct {
 	Yield uint64 `json:"yield"`
 	Grant *Grant `json:"grant,omitempty"`
@@ -87,6 +87,7 @@ func (c Reclaim) apply(s *State, e Entry) error {
 		return ErrReleased.with("taking production back requires a grant")
 	}
 	s.Yielded = nil
+	s.endHold(e)
 	s.addHistory(e, ProductionReclaimed, s.Cluster.Name, "from the node outside of this cluster")
 	if c.Grant == nil {
 		return nil
