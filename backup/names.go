@@ -19,6 +19,9 @@ const (
 	clockPrefix     = "clock/"
 )
 
+// RecordsPrefix is where a cluster saves itself (package record). This package leaves those objects alone.
+const RecordsPrefix = "records/"
+
 func numberedName(prefix, id string, number uint32) string {
 	return fmt.Sprintf("%s%s/%08d", prefix, id, number)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	"roundtable/backup/runner/startplan"
@@ -130,7 +131,8 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	began := s.now()
 	pauses := backoff.Backoff{First: s.bootstrapRetryDelay, Max: maxBootstrapRetryDelay}
 	for {
-		tried := s.cfg().Bootstrap
+		settings := s.cfg()
+		tried := settings.Bootstrap
 		err := s.tryBootstrap(ctx)
 		if ctx.Err() != nil {
 			return tried
@@ -143,6 +145,13 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			s.node.OrderStart()
 			s.node.Changing.Unlock()
 			return tried
+		}
+		if errors.Is(err, errNoRepositoryYet) {
+			s.blockStart("it waits for a backup repository in config.toml")
+			if clock.Sleep(ctx, s.bootstrapRetryDelay) != nil {
+				return tried
+			}
+			continue
 		}
 		text := err.Error()
 		pause := pauses.Next()
@@ -161,12 +170,16 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
 		// A configuration change cuts the wait short.
-		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.bootstrapRetryDelay {
+		for ; pause > 0 && sameSources(s.cfg(), settings); pause -= s.bootstrapRetryDelay {
 			if clock.Sleep(ctx, min(pause, s.bootstrapRetryDelay)) != nil {
 				return tried
 			}
 		}
 	}
+}
+
+func sameSources(a, b *config.Config) bool {
+	return a.Bootstrap == b.Bootstrap && reflect.DeepEqual(a.Backup.Repositories, b.Backup.Repositories)
 }
 
 // tryBootstrap installs the best data source, if it comes from [bootstrap].

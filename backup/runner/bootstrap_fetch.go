@@ -33,6 +33,9 @@ type initialData struct {
 
 var errNoLatest = errors.New("the repository has no chain snapshot")
 
+// errNoRepositoryYet is not a failure: a new member gets its repository after it has joined.
+var errNoRepositoryYet = errors.New("bootstrap.latest is set, and no backup repository yet")
+
 // fetchInitial downloads and checks a [bootstrap] source.
 func (s *starter) fetchInitial(ctx context.Context, source startplan.Source, v survey) (data initialData, err error) {
 	b := v.bootstrap
@@ -175,6 +178,9 @@ func (s *starter) latestSnapshotID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	repository := s.repository()
+	if repository == "" {
+		return "", errNoRepositoryYet
+	}
 	state, _ := s.clusterState()
 	if hadBackup(state, repository) {
 		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {

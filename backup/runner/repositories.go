@@ -202,6 +202,9 @@ var jobDescriptions = map[string]string{
 	worker.DoImage:   "make a local copy",
 	worker.DoReady:   "test the repository",
 	worker.DoProve:   "check new backups",
+
+	worker.DoFindRecords: "list the records",
+	worker.DoPutRecord:   "store the record",
 }
 
 func progressText(task string, p backup.Progress) string {

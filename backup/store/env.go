@@ -65,14 +65,21 @@ func readEnv(path string) ([]string, error) {
 	if err != nil {
 		return nil, problem(BadEnv, err, "%s", path)
 	}
-	if data, err = textfile.Decode(data); err != nil {
-		return nil, problem(BadEnv, err, "%s", path)
+	env, err := ParseEnv(path, data)
+	resolveFiles(env, path)
+	return env, err
+}
+
+// ParseEnv is ReadEnv for the content of a file. name stands for it in errors.
+func ParseEnv(name string, data []byte) ([]string, error) {
+	data, err := textfile.Decode(data)
+	if err != nil {
+		return nil, problem(BadEnv, err, "%s", name)
 	}
 	env, line, err := parseEnv(data)
 	if err != nil {
-		return nil, problem(BadEnv, err, "%s, line %d", path, line)
+		return nil, problem(BadEnv, err, "%s, line %d", name, line)
 	}
-	resolveFiles(env, path)
 	return env, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/backup/record"
 	"roundtable/backup/store"
 	"roundtable/internal/hint"
 )
@@ -30,6 +31,9 @@ const (
 	DoImage = "image" // build an image of Source in Folder (see backup.Image); needs no repository
 	// DoRules checks whether a lifecycle rule endangers backups, and sends a Line.Deletion if it can tell.
 	DoRules = "rules"
+	// DoFindRecords sends a Line.Records.
+	DoFindRecords = "find records"
+	DoPutRecord   = "put record"
 )
 
 // Job is a worker's task, as one JSON object. It contains secrets, so it must only be passed on stdin.
@@ -48,6 +52,7 @@ type Job struct {
 	Memory     int64          `json:"memory,omitempty"` // raises the Go runtime's memory limit, in bytes
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
+	Record     *RecordJob     `json:"record,omitempty"`
 
 	// manifest checksums from the cluster's catalogue: see backup.Options
 	Manifests map[string]string `json:"manifests,omitempty"`
@@ -74,6 +79,7 @@ type Line struct {
 	Failed   *Failure         `json:"failed,omitempty"`
 
 	Deletion *store.DeletionFinding `json:"deletion,omitempty"`
+	Records  *record.Found          `json:"records,omitempty"`
 }
 
 // Failure is a backup or store error, serialized for the pipe. errors.Is still matches package backup's sentinel

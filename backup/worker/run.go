@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/backup/record"
 	"roundtable/backup/store"
 	"roundtable/internal/hint"
 	"roundtable/internal/stuck"
@@ -86,17 +87,26 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	if err != nil {
 		return keyFailure(err)
 	}
-	bucket, err := store.Open(ctx, j.storeURL(), store.Options{
+	options := store.Options{
 		Env: j.Repository.Env, Outage: j.Outage, Limits: store.NewLimits(j.Repository.Upload, j.Repository.Download), MaxObject: maxObject,
 		Retry: func(r store.Retry) {
 			// The delay comes first, because an operation's progress keeps only the beginning of a long text.
 			w.put(Line{Say: fmt.Sprintf("retrying in %s: %s: %v", r.Pause.Round(time.Millisecond), r.What, r.Err)})
 		},
-	})
+	}
+	if j.Record != nil { // the manager repeats these jobs, and an action may be waiting for the answer
+		options.MaxObject = record.MaxSize
+		options.Patience = -1
+		options.Outage = -1
+	}
+	bucket, err := store.Open(ctx, j.storeURL(), options)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = bucket.Close() }()
+	if j.Record != nil {
+		return w.doRecord(ctx, bucket, j)
+	}
 	if j.Do == DoRules { // do not open the repository: a rule may have destroyed it
 		if f := bucket.Deletion(ctx, ""); f.Effect != store.DeletionUnknown || f.RulesRead {
 			w.put(Line{Deletion: &f})

@@ -91,6 +91,12 @@ func LoadCA(bundlePEM, keyPEM []byte) (*CA, error) {
 // Cert returns the CA's certificate as PEM.
 func (c *CA) Cert() []byte { return certPEM(c.cert.Raw) }
 
+// PrivateKey returns the CA's key, with which the cluster seals its records.
+func (c *CA) PrivateKey() *ecdsa.PrivateKey { return c.key }
+
+// ParseCAKey parses a CA's key without its certificate.
+func ParseCAKey(text []byte) (*ecdsa.PrivateKey, error) { return parseKey(text) }
+
 // Key returns the CA's key as PEM. Anyone who has it can issue member certificates.
 func (c *CA) Key() ([]byte, error) { return keyPEM(c.key) }
 

@@ -224,6 +224,12 @@ func (f Files) lock() (unlock func(), err error) {
 // errReplacedKey is the ErrNoCA of a member whose copy of the key was left behind by a rotation.
 var errReplacedKey = fmt.Errorf("%w: its tls.ca_key is not the key of the current CA", ErrNoCA)
 
+// CurrentCA returns the CA that this member can sign with, or ErrNoCA.
+func (f Files) CurrentCA() (*CA, error) {
+	ca, _, err := f.ca()
+	return ca, err
+}
+
 // ca loads the CA with its key, and the bundle of trusted CAs. A key counts as missing if its CA is not trusted, or is
 // older than the issuer of this member's certificate. Whatever it signed would be refused once that CA is forgotten.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
