@@ -225,6 +225,9 @@ func (c *Cluster) foundWhileRunning() error {
 	if err := c.streams.setGroup(newGroupID(c.cfg.ID)); err != nil {
 		return err
 	}
+	if c.cfg.Restored != nil { // a running raft cannot load a snapshot of its own
+		return ErrRestart
+	}
 	// From here on other members' streams are refused, so that raft's state stays empty.
 	if err := c.stores.Stable.Set(fillingKey, nil); err != nil {
 		return fmt.Errorf("cluster: found: %w", err)

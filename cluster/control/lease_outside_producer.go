@@ -179,6 +179,9 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 
 // TakeOverGivingUp is TakeOver for nodes that lack our blocks, if block is the one at stake. 0 gives up none.
 func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error) {
+	if s, _ := m.cluster.View(); s.Hold != nil && s.Cluster.NoProducer {
+		return m.cluster.Propose(ctx, fsm.EndHold{Hold: s.Hold.Index}, key)
+	}
 	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)
 	defer cancel()
 	if !m.awaitBlockInProgress(wait) {

@@ -18,6 +18,21 @@ func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error)
 	return m.cluster.Propose(ctx, fsm.Yield{From: planYield(s, m.slotNow()), Reason: reason}, key)
 }
 
+// Supersede holds the cluster, because a repository has a record of a later generation. A cluster that cannot store a
+// hold yet only yields.
+func (m *Manager) Supersede(ctx context.Context, later int64) error {
+	s, _ := m.cluster.View()
+	var c fsm.Command = fsm.HoldCluster{Later: later, From: m.slotNow()}
+	if s.VersionInUse() < fsm.HoldSince {
+		if s.Yielded != nil || s.Cluster.NoProducer {
+			return nil
+		}
+		c = fsm.Yield{From: m.slotNow(), Reason: fsm.SupersededReason}
+	}
+	_, err := m.cluster.Propose(ctx, c, "")
+	return err
+}
+
 // planYield returns the first slot that the other node may sign. That slot follows our current window, or our next
 // window if that one begins too soon for the other node to take over. If no member is signing, it is the next slot. The
 // state machine moves it past any slots already granted.
@@ -45,6 +60,9 @@ func isYielded(s *fsm.State, now chain.Slot) bool {
 func ExplainYield(s *fsm.State) string {
 	if s.Yielded == nil {
 		return ""
+	}
+	if s.Hold != nil {
+		return "the cluster is held; if no other cluster or node signs for you, run on a member's host: roundtable takeover"
 	}
 	if s.Lease.Epoch == 0 {
 		return notBegunReason

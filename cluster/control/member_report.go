@@ -107,6 +107,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if m.sources.Heartbeat != nil {
 		r.Heartbeat = m.sources.Heartbeat()
 	}
+	if m.sources.Saving != nil {
+		r.Record = m.sources.Saving()
+	}
 	r.ConfigOK = m.sources.ConfigOK != nil && m.sources.ConfigOK()
 	if m.sources.Problems != nil {
 		r.Problems = m.sources.Problems()

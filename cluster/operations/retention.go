@@ -28,7 +28,7 @@ func (*retentionController) Name() string { return "retention" }
 
 // Reconcile proposes the result of planRetention.
 func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	if c.clockProblem() != "" || len(s.Backups) == 0 || s.Members[c.id].Incarnation != c.incarnation {
+	if !c.mayRemoveBackups(s) || s.Members[c.id].Incarnation != c.incarnation {
 		return retentionInterval, nil
 	}
 	leader, _ := c.cluster.Leader()
@@ -108,7 +108,7 @@ func (*sweepController) Name() string { return "sweep" }
 
 // Reconcile starts a sweep for one of the repositories that planSweep returns.
 func (c *sweepController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	if len(s.Backups) == 0 || c.clockProblem() != "" {
+	if !c.mayRemoveBackups(s) {
 		return retentionInterval, nil
 	}
 	if c.planView(s, fsm.Operation{}).forkIsNearReason() != "" {
@@ -166,4 +166,9 @@ func nextSweep(s *fsm.State, repository string) time.Time {
 		return time.Time{}
 	}
 	return time.UnixMilli(ended).Add(backoff.Delay(sweepInterval, maxSweepInterval, failures))
+}
+
+// mayRemoveBackups reports whether retention and sweeps may work. A held cluster's backups may be another's by now.
+func (m *Coordinator) mayRemoveBackups(s *fsm.State) bool {
+	return len(s.Backups) > 0 && s.Hold == nil && m.clockProblem() == ""
 }
