@@ -35,8 +35,9 @@ type Config struct {
 	FollowedBy  func(member string) bool                // see cluster.Cluster.FollowedBy
 	QuorumSince func() time.Time                        // see cluster.Cluster.QuorumSince
 
-	Node      *nodeapi.Client // nil on a witness
-	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
+	Node      *nodeapi.Client             // nil on a witness
+	BlockKeys func() []string             // the public keys with which this member signs blocks; nil on a witness
+	MaySign   func(context.Context) error // see action.Config
 
 	Hold func(step string) bool // nil outside of sandboxes
 	Now  func() time.Time
@@ -80,7 +81,7 @@ func New(cfg Config) *Jobs {
 		run.Node = "http://" + c.Node.HTTP
 		j.actions = action.New(action.Config{
 			Node: cfg.Node, Cluster: cfg.Cluster, Dir: c.Jobs.Dir, Data: actionData(commands), BlockKeys: cfg.BlockKeys,
-			Hold: cfg.Hold,
+			MaySign: cfg.MaySign, Hold: cfg.Hold,
 		})
 		run.Executors[fsm.JobAction] = j.actions
 	}

@@ -69,6 +69,8 @@ type Config struct {
 	Data func(context.Context, runner.Attempt) (private.Output, error)
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
+	// MaySign returns an error if another cluster may be paying in this one's place. It may be nil, and may block.
+	MaySign func(context.Context) error
 	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.
 	Hold func(step string) bool
 }

@@ -23,7 +23,7 @@ const (
 // staggered: the one that least recently got work may claim immediately, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, retryAfter time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
-	if l.isWorking(worker) {
+	if l.isWorking(worker) || s.JobsWait() != "" {
 		return nil, 0
 	}
 	for _, j := range jobsInFairOrder(s) {

@@ -20,6 +20,9 @@ type Forecast struct {
 
 // Explain predicts what the leader will do next with a job, assuming that the leader's clock is right.
 func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Forecast {
+	if why := s.JobsWait(); why != "" && !j.Disabled {
+		return Forecast{Waits: why}
+	}
 	l := newPlanner(s, peers, now)
 	var d, next decision
 	if j.Firing != nil {

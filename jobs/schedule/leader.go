@@ -118,6 +118,9 @@ type proposalResult struct {
 // reconcile proposes every job's next step, and returns how long to sleep if the state does not change. Nothing starts
 // while the clock is wrong.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clockWrong bool) time.Duration {
+	if s.JobsWait() != "" {
+		return maxSleep
+	}
 	attempts := l.scheduler.observe(s, now)
 	maps.DeleteFunc(l.retries, func(id string, _ retry) bool { return s.Jobs[id].Revision == 0 })
 	jobPlanner := newPlanner(s, l.Cluster.Peers(), now)
