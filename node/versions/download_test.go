@@ -188,9 +188,9 @@ func TestFails(t *testing.T) {
 	t.Run("no source", func(t *testing.T) {
 		h := home(t)
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2"}, nil)
-		wantKind(t, err, ErrMissing, "put it into", "run.toml", "upgrade.source", "upgrade.auto_install")
+		wantKind(t, err, ErrMissing, "roundtable node stage", "upgrade.source", "upgrade.auto_install")
 		_, err = h.Stage(t.Context(), Request{Tag: "1.2.2"}, nil)
-		wantKind(t, err, ErrMissing, "did you mean v1.2.2?", "the home's versions/1.2.2")
+		wantKind(t, err, ErrMissing, "did you mean v1.2.2?", "roundtable node stage")
 		_, err = h.Stage(t.Context(), Request{Tag: "../x"}, nil)
 		wantKind(t, err, ErrTag)
 		_, err = h.Resolve(t.Context(), Request{Tag: "v1.2.2"})

@@ -82,7 +82,7 @@ func (h *Home) check(req Request) error {
 		return problem(ErrUnknown, "the manager creates it when it starts: roundtable reload", "%s is missing, and cannot be downloaded", Genesis)
 	}
 	if req.Source == "" {
-		return problem(ErrMissing, "on that host, put it into the home's versions/"+req.Tag+" with a run.toml, "+
+		return problem(ErrMissing, "on that host, stage its .deb with roundtable node stage FILE, "+
 			"or set upgrade.source and upgrade.auto_install (see operate.md#upgrade-nodeos); then repeat the upgrade",
 			"version %s is not installed; installed versions: %s", req.Tag, h.installedTags())
 	}
