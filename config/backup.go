@@ -104,7 +104,7 @@ type Bootstrap struct {
 	Backup string `toml:"backup" change:"live"` // ID of a backup in backup.repository
 	// path or https:// URL of a chain snapshot (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or a snapshot backup's ID
 	Snapshot string `toml:"snapshot" change:"live" secret:"url"`
-	Latest   bool   `toml:"latest" change:"live"`               // use this chain's newest snapshot in backup.repository
+	Latest   bool   `toml:"latest" change:"live"`               // use this chain's newest snapshot in backup.repository; the node waits until there is a repository
 	Archive  string `toml:"archive" change:"live" secret:"url"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
 	// checksum of `archive` (required if that is a URL) or, without an archive, of the `snapshot` file
 	SHA256 string `toml:"sha256" change:"live"`
@@ -396,9 +396,6 @@ func (c *Config) checkBootstrap(found *problems) {
 	needs("bootstrap.backup", b.Backup)
 	if !b.SnapshotFile() {
 		needs("bootstrap.snapshot", b.Snapshot)
-	}
-	if b.Latest {
-		needs("bootstrap.latest", "true")
 	}
 	if b.SHA256 != "" && !digestPattern.MatchString(b.SHA256) {
 		found.add(c, "bootstrap.sha256", "sha256sum FILE shows it: 64 hex digits", "is not a SHA-256 checksum")

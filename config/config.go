@@ -33,6 +33,7 @@ type Config struct {
 	Bootstrap Bootstrap `toml:"bootstrap"`
 	TLS       TLS       `toml:"tls"`
 	Notify    Notify    `toml:"notify"`
+	Page      Page      `toml:"page"`
 	PublicAPI PublicAPI `toml:"public_api"`
 	Jobs      Jobs      `toml:"jobs"`
 	Reader    Reader    `toml:"reader"`
@@ -330,6 +331,8 @@ func (c *Config) fill() {
 	}
 	c.fillBackup(resolve)
 	c.fillReader(resolve)
+	resolve(&c.Page.Cert)
+	resolve(&c.Page.Key)
 	resolve(&c.Jobs.Dir, "jobs.d")
 	resolve(&c.LastResort.KeyFile)
 	resolve(&c.Notify.OnEvent)

@@ -272,7 +272,7 @@ func TestBadInput(t *testing.T) {
 		{name: "automatic restores", flags: map[string]string{"backup.auto_restore": "true"}, key: "backup.auto_restore", message: "not a recognized value", hint: "last, first, off"},
 		{name: "an id that is none", flags: map[string]string{"bootstrap.backup": "../x"}, key: "bootstrap.backup", message: "not a valid backup id", hint: "backup list"},
 		{name: "a backup from nowhere", flags: map[string]string{"bootstrap.backup": "x"}, key: "bootstrap.backup", message: "needs a backup repository", hint: "[backup.repositories.NAME]"},
-		{name: "a snapshot from nowhere", flags: map[string]string{"bootstrap.latest": "true"}, key: "bootstrap.latest", message: "needs a backup repository", hint: "[backup.repositories.NAME]"},
+		{name: "a snapshot from nowhere", flags: map[string]string{"bootstrap.snapshot": "an-id"}, key: "bootstrap.snapshot", message: "needs a backup repository", hint: "[backup.repositories.NAME]"},
 		{name: "both named", text: repository + "[bootstrap]\nbackup = \"a\"\nsnapshot = \"b\"", key: "bootstrap.snapshot", message: "also set", hint: "only one of them"},
 		{name: "an archive that is trusted", flags: map[string]string{"bootstrap.archive": "https://u:secret@h/x.tar.zst"}, key: "bootstrap.sha256", message: "is missing", hint: "SHA-256"},
 		{name: "an archive of no kind", flags: map[string]string{"bootstrap.archive": "ftp://u:secret@h/x.tar.zst"}, key: "bootstrap.archive", message: "not a URL", hint: "https://"},

@@ -26,6 +26,7 @@ func (c *Config) listUnusedKeys() []unusedKeys {
 		{[]string{"signer.key_file"}, c.Signer.Kind == "keosd", "keosd has the keys", `set signer.kind = "file"`},
 		{[]string{"tls.ca*", "tls.cert", "tls.*key", "tls.hosts"}, c.Plain(), "this member runs without TLS", "remove sandbox and tls.off"},
 		{[]string{"public_api.*"}, !c.set["public_api.listen"], "the public API is off", "set public_api.listen"},
+		{[]string{"page.*"}, !c.set["page.listen"], "the page has no port of its own", "set page.listen"},
 		{[]string{"last_resort.*"}, !c.set["last_resort.missed_rounds"], "the last resort is off", "set last_resort.missed_rounds"},
 		{[]string{"notify.format"}, !c.set["notify.webhook_file"], "there is no webhook", "set notify.webhook_file"},
 		{[]string{"notify.heartbeat_interval"}, !c.set["notify.heartbeat_file"], "no heartbeat is sent", "set notify.heartbeat_file"},

@@ -70,6 +70,7 @@ func (c *Config) validate() error {
 	}
 	c.checkPublicAPI(&found)
 	c.checkReader(&found)
+	c.checkPage(&found)
 	if !c.HasNode() {
 		for _, section := range []string{"node", "signer", "finalizer", "upgrade", "backup", "bootstrap", "public_api"} {
 			if c.set[section] {
@@ -159,13 +160,16 @@ func (c *Config) checkAddresses(found *problems) {
 	if c.PublicAPI.Listen != "" {
 		listen["public_api.listen"] = c.PublicAPI.Listen
 	}
+	if c.Page.Listen != "" {
+		listen["page.listen"] = c.Page.Listen
+	}
 	if c.Manager.Reader {
 		listen["reader.listen"] = c.Reader.Listen
 	}
 	ports := map[string]string{}
 	for _, key := range []string{
 		"manager.api", "manager.raft", "manager.gossip", "manager.agent_check", "public_api.listen", "node.http",
-		"node.p2p", "reader.listen",
+		"node.p2p", "reader.listen", "page.listen",
 	} {
 		addr, ok := listen[key]
 		if !ok {
@@ -191,7 +195,7 @@ func (c *Config) checkAddresses(found *problems) {
 			found.add(c, key, "listen on 127.0.0.1, or remove tls.off = true and set up [tls]",
 				"without TLS, only loopback addresses are allowed")
 		case isUnspecified(host) && c.Manager.Advertise == "" &&
-			key != "manager.agent_check" && key != "public_api.listen":
+			key != "manager.agent_check" && key != "public_api.listen" && key != "page.listen":
 			found.add(c, key, "set manager.advertise to the name or address at which the other members reach this one",
 				"listens on all addresses, so it is unknown which one the other members should use")
 		}
