@@ -21,20 +21,24 @@ func (r *Request) overlayView(overlay string) string {
 	if hasRole(r.client.Role, wire.Admin) {
 		return maskKeys(overlay)
 	}
-	return nodeargs.PublicINI(validSettings(overlay))
+	return nodeargs.PublicINI(nodeargs.ValidSettings(overlay))
 }
 
-// validSettings returns the settings of a config.ini, or those in its valid lines if it has others.
-func validSettings(text string) []nodeargs.Setting {
-	settings, err := nodeargs.ParseINI(text)
-	if err == nil {
-		return settings
+// getOverlays lists the versions of the overlay, newest first. An editor starts from the first, so it must be current.
+func (*Server) getOverlays(r *Request) (Response, error) {
+	var state *fsm.State
+	var err error
+	r.Await(func() { state, err = r.CurrentState(r.Context()) })
+	if err != nil {
+		return Response{}, err
 	}
-	for line := range strings.Lines(text) {
-		parsed, _ := nodeargs.ParseINI(line) // an invalid line sets nothing
-		settings = append(settings, parsed...)
+	var all []wire.Overlay
+	for _, v := range slices.Backward(state.OverlayVersions()) {
+		all = append(all, wire.Overlay{
+			Revision: v.Revision, Overlay: r.overlayView(v.Text), At: wire.FormatMillis(v.At), Actor: v.Actor,
+		})
 	}
-	return settings
+	return Response{Body: all}, nil
 }
 
 // privateKeys matches the key in a signature-provider, and anything else in the format of a private key.
@@ -63,7 +67,7 @@ func (s *Server) checkOverlay(lines string) error {
 		return conflict(fsm.ErrConfig.Rule, "the overlay holds a private key",
 			"all members share the overlay, and two nodes must not share a key: "+
 				"put a member's key in its own template, and the producer's key in the signer")
-	case slices.ContainsFunc(validSettings(lines), isHidden):
+	case slices.ContainsFunc(nodeargs.ValidSettings(lines), isHidden):
 		return conflict(fsm.ErrConfig.Rule, "the overlay has "+redact.Hidden+" in place of a value",
 			"only an admin sees all values; read it again with that role: roundtable config get overlay")
 	}
@@ -73,9 +77,9 @@ func (s *Server) checkOverlay(lines string) error {
 // overlayDifference returns what a new overlay changes in the present one, and what it drops from the members' own
 // templates.
 func (r *Request) overlayDifference(state *fsm.State, overlay string) difference.Difference {
-	before := validSettings(state.Cluster.Overlay)
-	after := validSettings(overlay)
-	d := difference.Between(nodeargs.Comparable(before), nodeargs.Comparable(after))
+	before := nodeargs.ValidSettings(state.Cluster.Overlay)
+	after := nodeargs.ValidSettings(overlay)
+	d := nodeargs.Difference(state.Cluster.Overlay, overlay)
 
 	// A list that the present overlay sets has already replaced the templates' entries.
 	var newLists []string
@@ -108,7 +112,7 @@ func (r *Request) droppedFromTemplates(state *fsm.State, lists []string, overlay
 		if entries[i] == nil {
 			silent = append(silent, id)
 		}
-		for _, s := range validSettings(strings.Join(entries[i], "\n")) {
+		for _, s := range nodeargs.ValidSettings(strings.Join(entries[i], "\n")) {
 			line := s.PublicLine()
 			if !slices.Contains(lists, s.Key) || slices.Contains(overlay, s) || slices.Contains(owners[line], id) {
 				continue

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
+	"roundtable/fsm"
 	"roundtable/internal/security"
 )
 
@@ -66,8 +67,12 @@ func (s *Server) identifyByToken(header []string) (Identity, error) {
 	}
 	s.noteCaughtUp() // for every token, so that a later election does not look like a start
 	catchingUp := !s.caughtUp.Load()
-	t, known := s.state().Tokens[id]
+	state := s.state()
+	t, known := state.ValidTokens()[id]
 	switch {
+	case state.Hold != nil:
+		return Identity{}, reject(reasonBadToken, unavailable(fsm.ErrHeld.Rule,
+			"the cluster is held, so it accepts no token", fsm.ErrHeld.Hint))
 	case !known && catchingUp:
 		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and has not loaded all tokens yet",
 			"retry in a second, or try another member")

@@ -137,6 +137,36 @@ paths:
         "200": {description: "The files, without secrets", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/SupportFile"}}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/members/{id}/stop:
+    parameters: [{$ref: "#/components/parameters/member"}]
+    post:
+      tags: [node]
+      operationId: stopNode
+      x-role: operate
+      summary: Stop a member's node
+      description: |
+        Does what `POST /v1/maintenance` does, and answers once the node has stopped. Send it to that member's own API.
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      responses:
+        "200": {description: The node's state, content: {application/json: {schema: {$ref: "#/components/schemas/NodeState"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/members/{id}/start:
+    parameters: [{$ref: "#/components/parameters/member"}]
+    post:
+      tags: [node]
+      operationId: startNode
+      x-role: operate
+      summary: Start a member's node
+      description: |
+        Does what `POST /v1/resume` does, and answers once the node runs. Send it to that member's own API.
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      responses:
+        "200": {description: The node's state, content: {application/json: {schema: {$ref: "#/components/schemas/NodeState"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/members/{id}:
     parameters: [{$ref: "#/components/parameters/member"}]
     get:
@@ -1317,6 +1347,15 @@ paths:
         "200": {description: The updated configuration, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigSet"}}}}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/config/overlays:
+    get:
+      tags: [status]
+      operationId: getOverlays
+      x-role: admin
+      summary: List the last ten versions of the overlay, the current one first
+      responses:
+        "200": {description: The versions, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Overlay"}}}}}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/tokens:
     get:
       tags: [access]
@@ -1620,6 +1659,25 @@ components:
         signing: {$ref: "#/components/schemas/Signing"}
         finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}
         finality: {$ref: "#/components/schemas/Finality"}
+        record: {$ref: "#/components/schemas/Record"}
+        hold: {$ref: "#/components/schemas/Hold"}
+    Record:
+      type: object
+      description: The cluster's newest record of itself in a backup repository. Absent without a repository, and while the cluster is held.
+      required: [age_seconds]
+      properties:
+        saved_at: {type: string, description: Absent if no record is known}
+        age_seconds: {type: number, description: "-1: no record is known"}
+        problem: {type: string, description: Why no newer one can be saved}
+    Hold:
+      type: object
+      description: Present while the cluster is held. It then signs, pays and sends nothing, and answers each token with 503 `cluster.held`.
+      required: [since]
+      properties:
+        since: {type: string}
+        record: {type: string, description: The record that it was restored from}
+        saved_at: {type: string, description: That record's time}
+        taken_over_at: {type: string, description: When another cluster took over}
     ClusterVersion:
       type: object
       description: The state of an upgrade of Roundtable itself.
@@ -1834,6 +1892,7 @@ components:
         role: {type: string, enum: [read, operate, admin]}
         login: {type: boolean, description: Authenticated by a token}
     SessionRequest:
+      example: {"token": "rt1_..."}
       type: object
       required: [token]
       properties:
@@ -2355,6 +2414,7 @@ components:
         block: {type: integer, format: int64, description: "The block that contains the action's transaction, or the last block of the range"}
         message: {type: string, description: "The last message, the error, or the ID of an action's transaction"}
     JobRequest:
+      example: {"id": "index", "toml": "every = \"1h\"\n[worker]\nneeds = \"indexer\"\n"}
       type: object
       additionalProperties: false
       required: [id, toml]
@@ -2362,6 +2422,7 @@ components:
         id: {type: string}
         toml: {type: string, description: "The text of a job file"}
     JobPatchRequest:
+      example: {"disabled": true}
       type: object
       additionalProperties: false
       properties:
@@ -2375,6 +2436,7 @@ components:
         warning: {type: string, description: "Set if the chain refuses the job's action now, for a possibly temporary reason"}
         difference: {type: string, description: "A line for each setting that a replacement has dropped, changed or added"}
     SettleRequest:
+      example: {"firing": 12, "done": true}
       type: object
       additionalProperties: false
       required: [firing, done]
@@ -2382,6 +2444,7 @@ components:
         firing: {type: integer, format: int64}
         done: {type: boolean, description: "Whether its action has taken effect"}
     RedoRequest:
+      example: {"from": 1000, "to": 1999}
       type: object
       additionalProperties: false
       required: [from, to]
@@ -2561,6 +2624,7 @@ components:
         seen: {type: string, description: "When the worker was last seen; updated about once a minute while it asks for work"}
         working: {type: array, items: {type: string}, description: "The jobs of its running attempts"}
     ClaimRequest:
+      example: {"worker": "w1", "can": ["indexer"]}
       type: object
       additionalProperties: false
       required: [worker, can]
@@ -2568,6 +2632,7 @@ components:
         worker: {type: string, description: "The worker's name, which must be unique"}
         can: {type: array, items: {type: string}, description: "The worker's abilities; it gets work from jobs that need one of them"}
     ReportRequest:
+      example: {"job": "index", "attempt": 812, "order": 1, "final": true}
       type: object
       description: "Set at most one of `final`, `later` and `error`; each of them ends the attempt. A report without optional fields is a heartbeat."
       additionalProperties: false
@@ -2738,6 +2803,7 @@ components:
         entry_version: {type: integer}
 
     HandoffRequest:
+      example: {"to": "m2"}
       type: object
       additionalProperties: false
       properties:
@@ -2747,6 +2813,7 @@ components:
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
         give_up_block: {type: integer, format: int64, description: "Number of the block that is given up, as the refusal names it"}
     RestartRequest:
+      example: {"rolling": true}
       type: object
       additionalProperties: false
       description: "Set either `member` or `rolling`."
@@ -2757,6 +2824,7 @@ components:
         limit: {type: string, description: "Time per member from stop to healthy, 1s to 1h; empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
     UpgradeRequest:
+      example: {"tag": "v1.2.2"}
       type: object
       additionalProperties: false
       required: [tag]
@@ -2774,6 +2842,7 @@ components:
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart, up to 720h"}
     RolloutRequest:
+      example: {"queue": "10m"}
       type: object
       additionalProperties: false
       properties:
@@ -2781,6 +2850,7 @@ components:
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart"}
     BackupRequest:
+      example: {"kind": "snapshot"}
       type: object
       additionalProperties: false
       required: [kind]
@@ -2822,6 +2892,7 @@ components:
         fits_to: {type: integer, description: "Block number; 0 if no snapshot fits"}
         loss: {type: string, description: What any other restore does}
     RestoreRequest:
+      example: {"member": "m2"}
       type: object
       additionalProperties: false
       required: [member]
@@ -2832,6 +2903,7 @@ components:
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     SnapshotRestoreRequest:
+      example: {"snapshot": "https://snapshots.example.org/latest.bin.zst"}
       type: object
       additionalProperties: false
       required: [snapshot]
@@ -2844,6 +2916,7 @@ components:
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     VerifyRequest:
+      example: {"trial": true}
       type: object
       additionalProperties: false
       properties:
@@ -2852,6 +2925,7 @@ components:
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     SweepRequest:
+      example: {"repository": "default"}
       type: object
       additionalProperties: false
       properties:
@@ -2861,6 +2935,7 @@ components:
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     ScanRequest:
+      example: {"repository": "default"}
       type: object
       additionalProperties: false
       properties:
@@ -2869,6 +2944,7 @@ components:
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     BackupPatchRequest:
+      example: {"pinned": true}
       type: object
       additionalProperties: false
       minProperties: 1
@@ -2876,6 +2952,7 @@ components:
         pinned: {type: boolean, nullable: true, description: "A pinned backup does not expire; unpinning requires `admin`"}
         expires: {type: string, nullable: true, description: "A time or duration, such as 30d; empty: repository retention applies"}
     PlanRequest:
+      example: {"id": "snapshots", "kind": "snapshot", "every": "6h"}
       type: object
       additionalProperties: false
       required: [id]
@@ -2900,6 +2977,7 @@ components:
         tries: {type: integer, minimum: 0, maximum: 16, description: "Retries of a failed run; omitted: one, only on another member"}
         disabled: {type: boolean}
     PlanPatchRequest:
+      example: {"every": "12h"}
       type: object
       additionalProperties: false
       minProperties: 1
@@ -2930,6 +3008,7 @@ components:
         plan: {type: string, description: ID of the plan that begins it later}
         warning: {type: string, description: Set if the operation restarts a full relay}
     TakeoverRequest:
+      example: {}
       type: object
       additionalProperties: false
       properties:
@@ -2941,6 +3020,7 @@ components:
         index: {type: integer, format: int64}
         lease: {$ref: "#/components/schemas/Lease"}
     YieldRequest:
+      example: {"reason": "back to the old host"}
       type: object
       additionalProperties: false
       properties:
@@ -2954,6 +3034,7 @@ components:
         from_at: {type: string}
         next_at: {type: string, description: "Time of your first slot at or after `from`; empty if the schedule is unknown"}
     MaintenanceRequest:
+      example: {"on": true, "member": "m2", "for": "2h"}
       type: object
       additionalProperties: false
       required: ["on"]
@@ -2971,6 +3052,7 @@ components:
         until: {type: string, description: When it ends automatically}
         warning: {type: string, description: "Set if stopping the member would lose the quorum"}
     TransferRequest:
+      example: {"to": "m2"}
       type: object
       additionalProperties: false
       properties:
@@ -3010,6 +3092,7 @@ components:
         discarded: {type: string, description: "ID of the failed rollout that caused the previous overlay to be restored; absent once another overlay is set"}
         discarded_revision: {type: integer, format: int64, description: "The overlay revision that was discarded"}
     ConfigRequest:
+      example: {"overlay": "chain-state-db-size-mb = 65536\n"}
       type: object
       additionalProperties: false
       minProperties: 1
@@ -3020,6 +3103,21 @@ components:
         fixed_lease: {type: boolean, nullable: true, description: "If `true`, the lease always reaches `slots` ahead"}
         overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}
         take_over: {type: boolean, nullable: true}
+        overlay_revision: {type: integer, format: int64, minimum: 0, nullable: true, description: "With `overlay`: the revision that you have edited. If another has been stored since, the request is refused"}
+    Overlay:
+      type: object
+      required: [revision, overlay]
+      properties:
+        revision: {type: integer, format: int64}
+        overlay: {type: string}
+        at: {type: string, description: "When it was stored; absent if unknown"}
+        actor: {type: string}
+    NodeState:
+      type: object
+      required: [member, node]
+      properties:
+        member: {type: string}
+        node: {type: string, description: "`stopped` or `running`"}
     ConfigSet:
       type: object
       required: [index, config]
@@ -3029,6 +3127,7 @@ components:
         warning: {type: string, description: "Names the lines that a new overlay has dropped"}
         difference: {type: string, description: "A line for each setting that a replacement has dropped, changed or added"}
     MemberRequest:
+      example: {"priority": 10}
       type: object
       additionalProperties: false
       minProperties: 1
@@ -3060,6 +3159,7 @@ components:
       properties:
         keys: {type: array, items: {type: string}}
     InviteRequest:
+      example: {"id": "m4"}
       type: object
       additionalProperties: false
       required: [id]
@@ -3085,6 +3185,7 @@ components:
         expires: {type: string, description: "Empty: never"}
         actor: {type: string, description: Who made it}
     TokenRequest:
+      example: {"name": "prometheus", "role": "read"}
       type: object
       additionalProperties: false
       required: [name, role]
@@ -3102,6 +3203,7 @@ components:
         token: {type: string, description: The secret; shown only once}
         expires: {type: string, description: "Empty: never"}
     JoinRequest:
+      example: {"id": "m4", "invite": "rti1_...", "csr": "-----BEGIN CERTIFICATE REQUEST-----..."}
       type: object
       additionalProperties: false
       required: [id, invite, csr]
@@ -3123,6 +3225,7 @@ components:
         join: {type: array, items: {type: string}, description: Gossip addresses}
         p2p: {type: array, items: {type: string}, description: "P2p addresses of the members' nodes"}
     CertificateRequest:
+      example: {"csr": "-----BEGIN CERTIFICATE REQUEST-----..."}
       type: object
       additionalProperties: false
       required: [csr]

@@ -65,6 +65,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Token": wire.Token{}, "TokenRequest": wire.TokenRequest{}, "NewToken": wire.NewToken{}, "JoinRequest": wire.JoinRequest{}, "Joined": wire.Joined{},
 		"CertificateRequest": wire.CertificateRequest{}, "Certificate": wire.Certificate{}, "Backup": wire.Backup{},
 		"BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
+		"Hold": wire.Hold{}, "Record": wire.Record{}, "Overlay": wire.Overlay{}, "NodeState": wire.NodeState{},
 		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{},
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
 		"MemberBackup":           wire.MemberBackup{},
@@ -288,6 +289,7 @@ func TestContract(t *testing.T) {
 	call(wire.Admin, http.MethodPatch, "/cluster/members/c", `{"voter":false}`, http.StatusOK)
 	call(wire.Admin, http.MethodPatch, "/cluster/config",
 		`{"slots":5,"producers":["alice","bob"],"overlay":"max-clients = 9\n","take_over":true}`, http.StatusOK)
+	call(wire.Admin, http.MethodGet, "/cluster/config/overlays", "", http.StatusOK)
 	call(wire.Operate, http.MethodPost, "/cluster/leader/transfer", `{"to":"a"}`, http.StatusOK)
 	call(wire.Admin, http.MethodPost, "/cluster/members", `{"id":"d","ttl":"2h"}`, http.StatusCreated)
 	call(wire.Admin, http.MethodDelete, "/cluster/members/c", "", http.StatusOK)
@@ -379,6 +381,10 @@ func TestContract(t *testing.T) {
 		{wire.Admin, "POST", "/cluster/members", `{"id":"a"}`, 409},
 		{wire.Admin, "DELETE", "/cluster/members/a", "", 409},
 		{wire.Admin, "PATCH", "/cluster/config", `{"slots":99}`, 409},
+		{wire.Admin, "PATCH", "/cluster/config", `{"overlay":"","overlay_revision":1}`, 409},
+		{wire.Operate, "GET", "/cluster/config/overlays", "", 403},
+		{wire.Operate, "POST", "/cluster/members/b/stop", "", 409},
+		{wire.Operate, "POST", "/cluster/members/zz/start", "", 404},
 		{wire.Operate, "GET", "/cluster/tokens", "", 403},
 		{wire.Read, "GET", "/cluster/version?all=true", "", 400},
 		{wire.Operate, "POST", "/cluster/version/finalize", "", 403},
@@ -394,7 +400,8 @@ func TestContract(t *testing.T) {
 	// Other tests send valid requests to these, with a real CA or on the host.
 	elsewhere := map[string]bool{
 		"POST /cluster/join": true, "POST /cluster/certificate": true, "POST /v1/finalizer/reset": true,
-		"POST /cluster/members/{id}/restore": true,
+		"POST /cluster/members/{id}/restore": true, "POST /cluster/members/{id}/stop": true,
+		"POST /cluster/members/{id}/start": true,
 	}
 	takesAll := map[string]bool{"GET /": true, "GET /health": true, "GET /healthz": true, "GET /v1/healthz": true}
 	for _, rt := range s.routes {

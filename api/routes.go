@@ -26,6 +26,7 @@ func (s *Server) builtInRoutes() []Route {
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
 		get("/cluster/config", wire.Read, s.getConfig),
 		patch("/cluster/config", wire.Admin, s.patchConfig, ConfirmParameter),
+		get("/cluster/config/overlays", wire.Admin, s.getOverlays),
 		post("/cluster/maintenance", wire.Operate, s.postMaintenance),
 		get("/cluster/version", wire.Read, s.getClusterVersion),
 		postWithoutBody("/cluster/version/finalize", wire.Admin, s.postFinalize),
@@ -49,6 +50,8 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/members/:id", wire.Read, s.getMember),
 		patch("/cluster/members/:id", wire.Operate, s.patchMember), // the field "voter" requires Admin
 		del("/cluster/members/:id", wire.Admin, s.deleteMember),
+		s.nodeRoute("stop", s.haltNode),
+		s.nodeRoute("start", s.resumeNode),
 		post("/cluster/members", wire.Admin, s.postMember),
 		post("/cluster/join", wire.None, s.postJoin), // authenticated by its invite
 		post("/cluster/certificate", wire.Peer, s.postCertificate),

@@ -70,6 +70,11 @@ func (c *Client) Settings(ctx context.Context, opts ...Option) (wire.ClusterConf
 	return get[wire.ClusterConfig](ctx, c, "/cluster/config", opts)
 }
 
+// Overlays returns the last versions of the overlay, the current one first.
+func (c *Client) Overlays(ctx context.Context, opts ...Option) ([]wire.Overlay, error) {
+	return get[[]wire.Overlay](ctx, c, "/cluster/config/overlays", opts)
+}
+
 // UpdateSettings changes the settings that are not nil in patch.
 func (c *Client) UpdateSettings(ctx context.Context, patch wire.ConfigPatch, opts ...Option) (wire.ConfigSet, error) {
 	return call[wire.ConfigSet](ctx, c, http.MethodPatch, "/cluster/config", patch, opts)

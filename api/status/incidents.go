@@ -160,7 +160,7 @@ func lineIncidents(state *fsm.State, now int64) (list []*incident) {
 		case "round.missed", "round.corrected", "round.filled":
 			isRecorded := state.Round.RecordedSince != 0 && e.At >= state.Round.RecordedSince
 			isIncident = !isRecorded
-		case "backup.damaged":
+		case "backup.damaged", fsm.ClusterHeld:
 			isIncident = true
 		case "cluster.recovered":
 			i.Text = e.Subject + " recovered the cluster without " + e.Details().Lost

@@ -17,6 +17,8 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 	}
 	o.Production = s.Production()
 	o.Standing = s.Standing()
+	o.Record = s.record()
+	o.Hold = s.hold()
 	o.NoProducer, o.Serving = s.NoProducer(), s.Serving()
 	o.Handoffs, o.HostLosses = plannedHandoffs(s.State), s.HostLosses()
 	for _, a := range o.Alerts {

@@ -28,6 +28,7 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	switch {
 	case s.stateFromPreviousRun() && s.Leaderless() && s.State.Yielded != nil:
 		// The cluster may have taken over production since then.
+	case s.State.Hold != nil: // checkHold reports it
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
 	case s.leaseIsInTheFuture():

@@ -33,6 +33,8 @@ const (
 	AlertHolderPaused        = "holder_paused"
 	AlertProductionWithheld  = "production_withheld"
 	AlertNoLeader            = "no_leader"
+	AlertHeld                = "held"
+	AlertRecordMissing       = "record_missing"
 	AlertProducedOutside     = "produced_outside"
 	AlertLeaderFlapping      = "leader_flapping"
 	AlertMembersFarApart     = "members_far_apart"

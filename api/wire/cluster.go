@@ -34,6 +34,9 @@ type Overview struct {
 
 	Backups []BackupStanding `json:"backups"` // one per repository and kind
 
+	Record *Record `json:"record,omitempty"` // omitted without a repository, and while the cluster is held
+	Hold   *Hold   `json:"hold,omitempty"`
+
 	Signing *Signing `json:"signing,omitempty"`
 
 	Jobs *JobSummary `json:"jobs,omitempty"` // omitted if there are no jobs or job files
@@ -118,6 +121,23 @@ type ConfigPatch struct {
 	TakeOver  *bool     `json:"take_over,omitempty"`
 
 	FixedLease *bool `json:"fixed_lease,omitempty"`
+
+	// OverlayRevision has the patch refused unless the overlay that it replaces has this revision.
+	OverlayRevision *uint64 `json:"overlay_revision,omitempty"`
+}
+
+// Overlay is a version of ClusterConfig.Overlay, in the response to GET /cluster/config/overlays.
+type Overlay struct {
+	Revision uint64 `json:"revision"`
+	Overlay  string `json:"overlay"`
+	At       string `json:"at,omitempty"` // when it was stored; empty if unknown
+	Actor    string `json:"actor,omitempty"`
+}
+
+// NodeState is the response to POST /cluster/members/{id}/stop and /start.
+type NodeState struct {
+	Member string `json:"member"`
+	Node   string `json:"node"` // as in Member
 }
 
 // ConfigSet is the response to PATCH /cluster/config.
