@@ -86,7 +86,7 @@ func (m *manager) listFeatures() []feature {
 		{Name: "settings", Extension: m.waitingSettingsAlert}, m.firstStartFeature(),
 		{Name: "shared settings", Run: m.summarizeSettings}, {Name: "tokens", Extension: m.expiringTokensAlert},
 		{Name: "hung work", Extension: hungWorkAlert},
-		{Name: "block latency", Extension: m.blockLatency}, {Name: "peers", Run: m.followPeers},
+		{Name: "block latency", Extension: m.blockLatency}, {Name: "peers", Run: m.followPeers}, m.savingFeature(),
 	}, m.dutyFeatures(), m.opts.features)
 	for i := range all {
 		all[i].guard = newGuard(m.onPanic(all[i]))

@@ -35,6 +35,7 @@ func (m *manager) newJobs() *jobs.Jobs {
 	if m.local != nil {
 		conf.Node = m.local.Client
 		conf.BlockKeys = m.local.BlockKeys
+		conf.MaySign = m.saver().MaySign
 	}
 	return jobs.New(conf)
 }

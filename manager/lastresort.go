@@ -22,6 +22,10 @@ func (m *manager) lastResort() feature {
 func (m *manager) newLastResort() *lastresort.Switch {
 	conf := lastresort.Config{
 		LastResort: m.cfg.LastResort, Now: m.clock.Now, Log: m.log.With(logkey.Part, "last-resort"),
+		Held: func() bool {
+			state, _ := m.cluster.View()
+			return state.Hold != nil
+		},
 	}
 	if m.local != nil {
 		conf.BlockKeys = m.local.BlockKeys

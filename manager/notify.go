@@ -44,7 +44,7 @@ func (m *manager) notifications() feature {
 func (m *manager) newAnnouncer() *announce.Announcer {
 	return announce.New(announce.Config{
 		Self: m.cfg.Manager.ID, Settings: m.config, File: filepath.Join(m.cfg.Manager.Home, "notified.json"),
-		Now: m.clock.Now, Log: m.log.With(logkey.Part, "notify"),
+		Page: m.pageURL, Now: m.clock.Now, Log: m.log.With(logkey.Part, "notify"),
 		State: func() *fsm.State {
 			state, _ := m.cluster.View()
 			return state

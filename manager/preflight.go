@@ -52,6 +52,7 @@ var checks = []struct {
 	{(*preflight).checkFinalizerKey, stopsStart},
 	{(*preflight).checkTLS, stopsStart},
 	{(*preflight).checkReaderCertificate, triedAtStart},
+	{(*preflight).checkPageCertificate, triedAtStart},
 	{(*preflight).checkOptionalFiles, triedAtStart},
 	{(*preflight).checkNode, triedAtStart},
 }

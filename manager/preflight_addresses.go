@@ -32,6 +32,7 @@ func listenAddresses(c *config.Config) map[string]string {
 	all := map[string]string{
 		"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip,
 		"manager.agent_check": c.Manager.AgentCheck, "public_api.listen": c.PublicAPI.Listen, "reader.listen": c.Reader.Listen,
+		"page.listen": c.Page.Listen,
 	}
 	maps.DeleteFunc(all, func(_, addr string) bool { return addr == "" })
 	return all

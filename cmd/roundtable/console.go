@@ -118,6 +118,9 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	addHomeFlag(cmd)
 	return withoutManager(cmd, func(cmd *cobra.Command, args []string, con *console) error {
+		if err := checkMemberHost(cmd); err != nil {
+			return err
+		}
 		con.environment = con.loadServiceEnvironment(homeOf(cmd))
 		return f(cmd, args, con)
 	})

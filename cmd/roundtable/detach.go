@@ -49,6 +49,9 @@ deleted. The command is safe to rerun if interrupted.`,
 		Example: "roundtable detach\nroundtable detach --keep-production",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		if err := checkMemberHost(cmd); err != nil {
+			return err
+		}
 		o.home = homeOf(cmd)
 		return explainAttach(runDetach(cmd.Context(), con, o))
 	})

@@ -50,9 +50,6 @@ not be made. The "deletion" check affects it only if a bucket's rule destroys da
 		if err := checkHomeLink(homeOf(cmd)); err != nil {
 			return err
 		}
-		if err := checkMemberHost(cmd); err != nil {
-			return err
-		}
 		o, err := doctorOptions(cmd.Context(), con, homeOf(cmd))
 		if err != nil {
 			return err

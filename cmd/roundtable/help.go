@@ -13,18 +13,19 @@ import (
 )
 
 var groups = []*cobra.Group{
+	{ID: "week", Title: "An ordinary week:"},
 	{ID: "begin", Title: "Get started:"},
-	{ID: "daily", Title: "Every day:"},
 	{ID: "inspect", Title: "Inspect the cluster:"},
 	{ID: "change", Title: "Change the cluster:"},
-	{ID: "run", Title: "Run a manager:"},
+	{ID: "run", Title: "On a member's host:"},
 	{ID: "try", Title: "Test it on this machine:"},
 	{ID: "self", Title: "This program:"},
 }
 
 // commandOrder sets the order of the commands in the first two groups. Other groups are sorted alphabetically.
 var commandOrder = []string{
-	"init", "attach", "sandbox", "status", "handoff", "history", "logs", "doctor", "maintenance",
+	"status", "report", "history", "logs", "doctor", "handoff", "maintenance", "restart", "upgrade", "config", "backup", "job",
+	"init", "attach", "takeover", "sandbox",
 }
 
 // commandsOf returns the subcommands that the help lists in a group.
@@ -32,7 +33,7 @@ func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
 	list := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool {
 		return c.GroupID != group || (!c.IsAvailableCommand() && c.Name() != "help")
 	})
-	if group == "begin" || group == "daily" {
+	if group == "begin" || group == "week" {
 		slices.SortStableFunc(list, func(a, b *cobra.Command) int {
 			return slices.Index(commandOrder, a.Name()) - slices.Index(commandOrder, b.Name())
 		})

@@ -12,10 +12,10 @@ import (
 
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/setup"
-	"roundtable/cmd/roundtable/transfer"
 	"roundtable/internal/difference"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/instance"
+	"roundtable/manager/transfer"
 )
 
 func homeCommand() *cobra.Command {

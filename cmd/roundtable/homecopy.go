@@ -19,11 +19,11 @@ import (
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/target"
 	"roundtable/cmd/roundtable/term"
-	"roundtable/cmd/roundtable/transfer"
 	"roundtable/config"
 	"roundtable/internal/difference"
 	"roundtable/internal/hint"
 	"roundtable/manager"
+	"roundtable/manager/transfer"
 	"roundtable/node/keeper"
 )
 
@@ -46,6 +46,9 @@ or a block-signing or BLS key.`,
 			if !slices.Contains(sharedconf.Groups(), group) {
 				return exit.Usagef("the groups are "+strings.Join(sharedconf.Groups(), ", "), "there is no group %q", group)
 			}
+		}
+		if err := checkMemberHost(cmd); err != nil {
+			return err
 		}
 		if term.Columns(con.stdout) > 0 {
 			return exit.Usagef("pipe it: "+copySettingsExample,

@@ -20,6 +20,7 @@ import (
 func initCommand() *cobra.Command {
 	var l setup.Options
 	var start bool
+	var files restoreFiles
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Set up a member on this host, or only create its home (configuration, certificates, keys)",
@@ -32,6 +33,10 @@ For a nodeos that is already running, use "roundtable attach" instead.
   roundtable init --start --cluster NAME --producers ACCOUNT
   roundtable init --start --cluster NAME --no-producer
   roundtable init --start --join -
+
+After the loss of all hosts, --restore founds the cluster again from the record that it has saved in its
+backup repository. It is held until "roundtable takeover", so a rehearsal is harmless:
+  roundtable init --start --restore URL --ca-key FILE [--env-file FILE]
 
 Without --start, it only creates a home, and never overwrites a file. It uses the home's keys,
 nodeos.ini and snapshot.bin.
@@ -62,6 +67,9 @@ creates the files as the home's owner.`,
 			}
 			l.Home = instance.ServiceHome(machineOf(cmd).root, l.Home)
 			if err := assignInstancePorts(cmd, &l); err != nil {
+				return err
+			}
+			if err := files.open(cmd, &l); err != nil {
 				return err
 			}
 			if start {
@@ -125,6 +133,7 @@ creates the files as the home's owner.`,
 		"p2p `HOST:PORT` of each peer outside the cluster; members find each other")
 	f.BoolVar(&l.Start.NoFailover, "nofailover", false,
 		"do not produce until the nofailover line is deleted from config.toml")
+	files.addFlags(c, &l)
 	return c
 }
 

@@ -180,7 +180,8 @@ func (v interview) askJoin(o setup.Options) io.Reader {
 }
 
 func (v interview) askCluster(o *setup.Options) {
-	if o.Join == "" && o.Cluster == "" {
+	isNewCluster := o.Restore.URL == ""
+	if isNewCluster && o.Join == "" && o.Cluster == "" {
 		const question = "Name of the new cluster (leave empty to join an existing one)"
 		answer := v.askUntilValid(v.readShown, question, "", func(answer string) error {
 			if isJoinString(answer) {
@@ -197,7 +198,7 @@ func (v interview) askCluster(o *setup.Options) {
 			o.Cluster = answer
 		}
 	}
-	if o.Join == "" && len(o.Producers) == 0 && !o.NoProducer {
+	if isNewCluster && o.Join == "" && len(o.Producers) == 0 && !o.NoProducer {
 		setProducers(o, v.ask(`Producer account, or "-" for relays and API nodes`, "", checkOption(setProducers)))
 	}
 	if o.Advertise == "" {
@@ -209,11 +210,12 @@ func (v interview) askCluster(o *setup.Options) {
 // askInputs returns the files to copy into the home. It fails if a signing node has no key.
 func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	s, isNew := &o.Start, !o.Witness && !setup.IsComplete(v.home)
-	if isNew && s.Template == "" {
+	isRestored := o.Restore.URL != ""
+	if isNew && s.Template == "" && !isRestored {
 		s.Template = v.askFile(setup.TemplateFile, "File with your own lines for nodeos' config.ini, such as its peers",
 			checkTemplate)
 	}
-	if isNew && s.Snapshot == "" {
+	if isNew && s.Snapshot == "" && !isRestored && !o.FromBackup {
 		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL", checkSnapshot)
 	}
 	if !o.Signs() && o.KeyFile != "" {

@@ -51,7 +51,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	host := con.setupHost()
 	host.Stdin = v.askJoin(o)
 	host.Overview = localOverview
-	if o.Cluster != "" || o.Join != "" || !setup.IsComplete(o.Home) {
+	if o.Cluster != "" || o.Join != "" || o.Restore.URL != "" || !setup.IsComplete(o.Home) {
 		v.askCluster(&o)
 	}
 	if o.Join == "" {
@@ -69,6 +69,9 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 		return err
 	}
 	if err := allowLinkedHome(cmd.Context(), con, name); err != nil {
+		return err
+	}
+	if err := allowRepository(cmd.Context(), con, name, o.Restore.URL); err != nil {
 		return err
 	}
 	doctorOpts, err := doctorOptions(cmd.Context(), con, o.Home)
@@ -94,6 +97,9 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 		}
 	}
 	con.printf("%s is running, and will start at boot. Ctrl-C leaves it running.", name.Unit())
+	if waitsForRepository(con, o.Home) {
+		return nil
+	}
 	overview, err := awaitReadyWithKeys(ctx, con, o.Home)
 	if err == nil {
 		err = checkInstalledKey(ctx, con, o.Home)
@@ -208,6 +214,11 @@ func printNextStep(con *console, home string, o wire.Overview) {
 	switch {
 	case len(o.Members) < wanted:
 		con.printf("Next, invite another host: roundtable members add %s%s", unusedMemberID(o.Members), flag)
+		if o.Hold != nil {
+			con.printf("There, add the same --restore, --ca-key and --env-file to init, so that it gets the settings too.")
+		}
+	case o.Hold != nil:
+		con.printf("Next, make sure that the old hosts are off, and end the hold: roundtable takeover%s", flag)
 	case o.Lease.Yielded != nil:
 		con.printf("Next, stop any other node that signs for you, and start producing: roundtable takeover%s", flag)
 	default:

@@ -77,16 +77,18 @@ func rootCommand() *cobra.Command {
 	root.SetHelpFunc(printHelp)
 	root.AddGroup(groups...)
 	for group, commands := range map[string][]*cobra.Command{
-		"begin": {initCommand(), attachCommand(), sandboxCommand()},
-		"daily": {statusCommand(), handoffCommand(), historyCommand(), logsCommand(), doctorCommand(), maintenanceCommand()},
+		"week": {
+			statusCommand(), reportCommand(), historyCommand(), logsCommand(), doctorCommand(), handoffCommand(),
+			maintenanceCommand(), restartCommand(), upgradeCommand(), configCommand(), backupCommand(), jobCommand(),
+		},
+		"begin": {initCommand(), attachCommand(), takeoverCommand(), sandboxCommand()},
 		"inspect": {
 			clustersCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
-			reportCommand(), raftCommand(), operationsCommand(), eventsCommand(), blockCommand(), supportCommand(),
+			raftCommand(), operationsCommand(), eventsCommand(), blockCommand(), supportCommand(),
 		},
 		"change": {
-			takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
-			backupCommand(), planCommand(), leaderCommand(), configCommand(), finalizerCommand(),
-			jobCommand(), tokenCommand(), clusterVersionCommand(),
+			yieldCommand(), nodeCommand(), rolloutCommand(), planCommand(), leaderCommand(), finalizerCommand(),
+			tokenCommand(), clusterVersionCommand(),
 		},
 		"run": {
 			withClusterName(detachCommand()), runCommand(), certificateCommand(),

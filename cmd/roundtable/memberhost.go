@@ -18,7 +18,7 @@ import (
 func checkMemberHost(cmd *cobra.Command) error {
 	m := machineOf(cmd)
 	choseHome := stringFlag(cmd, "home") != "" || m.getenv("ROUNDTABLE_HOME") != ""
-	if choseHome || !hasDefaultCluster(m) {
+	if choseHome || stringFlag(cmd, "url") != "" || !hasDefaultCluster(m) {
 		return nil
 	}
 	file := filepath.Join(homeOf(cmd), "config.toml")

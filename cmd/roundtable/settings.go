@@ -21,22 +21,25 @@ import (
 
 func configCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config", Short: "Manage cluster-wide settings, or check a member's config.toml", Args: onlyArgs(),
-		Example: "roundtable config show\nroundtable config set slots=6\nroundtable config check",
+		Use: "config", Short: "Edit the settings that all nodes share, or check a member's own", Args: onlyArgs(),
+		Example: "roundtable config edit\nroundtable config show\nroundtable config set slots=6\nroundtable config check",
 		Long: `A few settings are shared by all members and stored in the cluster. Everything else is in each
 member's config.toml, which these commands never change: edit the file, check it, and apply it with
 "roundtable reload".`,
 		RunE: showHelp,
 	}
 	cmd.AddGroup(&cobra.Group{ID: "cluster", Title: "The cluster's settings:"},
-		&cobra.Group{ID: "file", Title: "A member's config.toml:"})
-	show := configGetCommand()
-	set := configSetCommand()
-	check := configCheckCommand()
-	show.GroupID = "cluster"
-	set.GroupID = "cluster"
-	check.GroupID = "file"
-	cmd.AddCommand(show, set, check)
+		&cobra.Group{ID: "file", Title: "A member's own files:"})
+	for _, c := range []*cobra.Command{
+		configGetCommand(), configSetCommand(), configEditCommand(), configHistoryCommand(), configRevertCommand(),
+	} {
+		c.GroupID = "cluster"
+		cmd.AddCommand(c)
+	}
+	for _, c := range []*cobra.Command{configCheckCommand(), configINICommand()} {
+		c.GroupID = "file"
+		cmd.AddCommand(c)
+	}
 	return cmd
 }
 
@@ -159,7 +162,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 		if len(keys) == 0 {
 			return exit.Usagef("example: roundtable config set slots=6", "nothing to set")
 		}
-		return setConfig(cmd, con, cl, patch, keys)
+		return setConfig(cmd, con, cl, bind(cl.UpdateSettings, patch), keys)
 	}), rollingWaitTimeout)
 	cmd.Flags().StringVar(&overlay, "overlay", "",
 		"`FILE` of config.ini lines for every node, - for stdin; an empty file clears the overlay")
@@ -168,8 +171,9 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 }
 
 // setConfig changes the settings. With --wait, it waits until a new overlay (shared config.ini lines) is rolled out.
-// keys lists the settings to print.
-func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.ConfigPatch, keys []string) error {
+// keys lists the settings that send changes.
+func setConfig(cmd *cobra.Command, con *console, cl *client.Client, send request[wire.ConfigSet], keys []string) error {
+	hasOverlay := slices.Contains(keys, "overlay")
 	changed := func(w *term.Printer, v wire.ConfigSet) {
 		for _, s := range settingsOf(v.Config) {
 			switch {
@@ -184,11 +188,11 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 			view.Warning(w, v.Warning)
 		}
 	}
-	send := confirmingDrops(con, bind(cl.UpdateSettings, patch))
-	if patch.Overlay == nil || !shouldWait(cmd) {
+	send = confirmingDrops(con, send)
+	if !hasOverlay || !shouldWait(cmd) {
 		return change(cmd.Context(), con, send, func(w *term.Printer, v wire.ConfigSet) {
 			changed(w, v)
-			if patch.Overlay != nil {
+			if hasOverlay {
 				view.Rollout(w, v.Config)
 			}
 		})

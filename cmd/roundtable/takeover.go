@@ -31,20 +31,30 @@ the prompt in all cases.
 A cluster that was down and restarts without one of its members also waits for this command. First
 make sure that nobody ran "roundtable recover" on the missing member.
 
+A cluster that was restored from its record is held until this command, which must then be run on
+a member's host. It first shows the record's age, and the tokens and jobs that will come back.
+
 A takeover is refused if the nodes lack final blocks, or may lack them. --give-up-block works as it
 does for "roundtable handoff".`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports any error
+		o, err := cl.Overview(cmd.Context())
+		if err == nil { // the request below reports any error
 			warnAboutFinalityVote(con, o)
 		}
-		err := con.confirmWord("take production over", func() (text, word string, err error) {
+		if err := printHold(cmd.Context(), con, cl, o); err != nil {
+			return err
+		}
+		err = con.confirmWord("take production over", func() (text, word string, err error) {
 			l, err := cl.Lease(cmd.Context())
 			if err != nil {
 				return "", "", err
 			}
 			con.err.Line("%s", l.Reason)
 			view.OtherNode(con.err, l.OtherNode)
+			if o.Hold != nil {
+				return "If the other cluster's hosts are off,", "stopped", nil
+			}
 			text, word = takeoverQuestion(l.OtherNode)
 			return text, word, nil
 		})
@@ -52,7 +62,12 @@ does for "roundtable handoff".`,
 			return err
 		}
 		return change(cmd.Context(), con, bind(cl.TakeOverWith, req), func(w *term.Printer, v wire.TakenOver) {
-			w.Line("%s starts producing at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
+			if !o.NoProducer {
+				w.Line("%s starts producing at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
+			}
+			if o.Hold != nil {
+				w.Line("the hold has ended; jobs run once the takeover is recorded in a repository")
+			}
 		})
 	}))
 	giveUpBlockFlag(cmd, &req.GiveUpBlock)

@@ -39,15 +39,19 @@ func tokenListCommand() *cobra.Command {
 		Use: "list", Short: "List tokens, without secrets", Args: cobra.NoArgs, Example: "roundtable token list",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Tokens, func(w *term.Printer, list []wire.Token) {
-			rows := [][]any{}
-			for _, t := range list {
-				rows = append(rows, []any{
-					t.ID, t.Name, t.Role, view.Relative(t.Created, con.now()), expiry(t.Expires, con.now()), view.OrDash(t.Actor),
-				})
-			}
-			w.Table([]string{"id", "name", "role", "created", "expires", "by"}, rows)
+			printTokens(w, list, con.now())
 		})
 	})
+}
+
+func printTokens(w *term.Printer, list []wire.Token, now time.Time) {
+	rows := [][]any{}
+	for _, t := range list {
+		rows = append(rows, []any{
+			t.ID, t.Name, t.Role, view.Relative(t.Created, now), expiry(t.Expires, now), view.OrDash(t.Actor),
+		})
+	}
+	w.Table([]string{"id", "name", "role", "created", "expires", "by"}, rows)
 }
 
 func tokenShowCommand() *cobra.Command {

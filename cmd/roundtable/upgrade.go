@@ -13,6 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/view"
+	"roundtable/node/versions"
 )
 
 func upgradeCommand() *cobra.Command {
@@ -20,7 +21,7 @@ func upgradeCommand() *cobra.Command {
 	var rowText string
 	cmd := withYes(withWait(remote(&cobra.Command{
 		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: oneTag,
-		Long: `Installs the nodeos version TAG on every member, from HOME/versions/TAG or from the source in
+		Long: `Installs the nodeos version TAG on every member, from "roundtable node stage" or the source in
 [upgrade] of config.toml. It then switches the nodes one by one, as "roundtable restart --rolling"
 does. The switch starts immediately, or when the condition of --at-block, --feature or --row is met. A
 downgrade works the same way.
@@ -126,7 +127,7 @@ func upgradePrompt(ctx context.Context, cl *client.Client, req wire.UpgradeReque
 		}
 		nodes = append(nodes, m.ID)
 		version := m.NodeVersion
-		if m.Home != nil {
+		if m.Home != nil && m.Home.RunsTag != versions.Genesis { // that tag says nothing about the version
 			version = cmp.Or(m.Home.RunsTag, version)
 		}
 		version = view.OrDash(version)

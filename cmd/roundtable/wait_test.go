@@ -176,7 +176,7 @@ func TestUpgradePrompt(t *testing.T) {
 	o.Members[1].Home = &wire.Home{RunsTag: "v1.2.1"}
 	f.on("GET /cluster", o)
 	for args, want := range map[string]string{
-		"": "Upgrade nodeos on a, b, c of demo from v1.2.2, v1.2.1, genesis to v1.3.0, now, " +
+		"": "Upgrade nodeos on a, b, c of demo from v1.2.2, v1.2.1 to v1.3.0, now, " +
 			"one after another, the holder last? [y/N]",
 		"--at-block 500 --members b": "Upgrade nodeos on b of demo from v1.2.1 to v1.3.0, at block 500, " +
 			"one after another, the holder last? [y/N]",

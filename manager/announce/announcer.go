@@ -32,7 +32,8 @@ const (
 	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
 )
 
-// Config holds an Announcer's dependencies. All but Snapshot, Removed and Log are required. None of its functions may block.
+// Config holds an Announcer's dependencies. All but Snapshot, Removed, Page and Log are required. None of its functions
+// may block.
 type Config struct {
 	Self     string
 	Settings func() *config.Config // the current configuration
@@ -41,6 +42,7 @@ type Config struct {
 	Leader   func() string           // "": none is known
 	Snapshot func() *status.Snapshot // used to report whether the cluster is producing; may be nil
 	Removed  func() bool             // whether an operator has removed this member
+	Page     func() string           // the address of this member's web page; nil: that of its API
 	File     string                  // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
@@ -122,7 +124,7 @@ func (l *loop) tick(ctx context.Context) {
 	now := l.cfg.Now()
 	c := l.cfg.Settings()
 	removed := l.cfg.Removed() // the others ignore it, so nobody would resolve its alerts
-	if !c.Notify.Active() || removed {
+	if !c.Notify.Active() || removed || l.cfg.State().Hold != nil {
 		clear(l.receivers)
 		l.config = nil
 		l.report.Store(nil)
@@ -264,6 +266,9 @@ func (l *loop) start(ctx context.Context, r *receiver, due []notification, in in
 	}
 	d := draftOf(l.config, in.now)
 	d.sender = l.cfg.Self
+	if l.cfg.Page != nil {
+		d.page = l.cfg.Page()
+	}
 	d.dropped = res.dropped
 	d.untracked = r.tracker.untracked
 	d.production = in.verdict.Text

@@ -85,7 +85,7 @@ func (h *Heartbeat) Run(ctx context.Context, snapshot func() *status.Snapshot) {
 			continue
 		}
 		s := snapshot()
-		if s.Removed {
+		if s.Removed || s.State.Hold != nil {
 			h.own.Store(nil)
 			continue
 		}

@@ -44,6 +44,7 @@ type chainAPI interface {
 type Config struct {
 	config.LastResort
 	BlockKeys func() []string // the public keys of the local signer, if there is one
+	Held      func() bool     // reports whether the cluster is held (fsm.Hold); may be nil
 	Now       func() time.Time
 	Log       *slog.Logger
 }
@@ -112,6 +113,10 @@ func (s *Switch) step(ctx context.Context) error {
 	}
 	s.checkKey(ctx, usable)
 	s.reviewPending(usable)
+	if s.cfg.Held != nil && s.cfg.Held() { // after the takeover, the cluster gets the full time to produce
+		s.resetCount()
+		s.dropPending()
+	}
 	s.unregister(ctx, usable)
 	if s.key.err != nil {
 		return s.key.err

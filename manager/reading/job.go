@@ -24,8 +24,8 @@ type clusterSettings struct {
 
 func accessOf(s *fsm.State, self string, current bool) clusterSettings {
 	a := clusterSettings{
-		chainID: s.Cluster.ChainID, tokens: s.Tokens, complete: current, removed: slices.Sorted(maps.Keys(s.Banned)),
-		admitted: map[string]int64{}, peers: map[string]string{},
+		chainID: s.Cluster.ChainID, tokens: s.ValidTokens(), complete: current,
+		removed: slices.Sorted(maps.Keys(s.Banned)), admitted: map[string]int64{}, peers: map[string]string{},
 	}
 	for id, m := range s.Members {
 		if at := s.InviteUsedAt(id); at != 0 {

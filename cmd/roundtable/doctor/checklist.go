@@ -40,6 +40,7 @@ func (e *exam) checkChecklist(ctx context.Context) {
 	}
 	e.checkCAKeyCopies()
 	e.checkFirstBackup()
+	e.checkRecord()
 	e.checkPlans(ctx)
 	if !e.cluster.NoProducer {
 		e.checkClaim()
@@ -86,6 +87,25 @@ func (e *exam) checkFirstBackup() {
 		}
 	}
 	l.missing("roundtable backup create --kind snapshot --wait", "the cluster has no good backup")
+}
+
+// checkRecord says whether the cluster could be restored after the loss of all hosts.
+func (e *exam) checkRecord() {
+	const byHand = "keep copies of config.toml, nodeos.ini, jobs.d and the files that they name, and of the output of " +
+		"roundtable config get and roundtable plan list"
+	switch l, r := e.checkFor("record", ""), e.cluster.Record; {
+	case r == nil: // there is no repository, or the cluster is held; other lines say so
+	case e.cfg.Plain():
+		l.missing(byHand, "without TLS there is no CA key, so the cluster cannot save itself")
+	case !e.cfg.TLS.Renew && r.SavedAt == "":
+		l.missing(byHand, "with your own CA, no member has the CA key, so the cluster cannot save itself")
+	case r.Problem != "":
+		l.missing("see backups.md#the-clusters-record in the manual", "the cluster cannot save itself: %s", r.Problem)
+	case r.SavedAt == "":
+		l.missing("run this again in a minute", "the cluster has not saved itself yet")
+	default:
+		l.ok("the cluster saved itself at %s; a restore needs your copy of tls/ca.key", r.SavedAt)
+	}
 }
 
 func (e *exam) checkPlans(ctx context.Context) {

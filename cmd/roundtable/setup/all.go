@@ -57,6 +57,11 @@ func createAll(host Host, opts Options) error {
 		}
 		founder = all[i]
 	}
+	if !founded && opts.lost != nil {
+		if err := opts.lost.prepareFounder(founder.home, idsOf(all), host.Now()); err != nil {
+			return err
+		}
+	}
 	ca, gossipKey, err := security.Found(security.InHome(founder.home), opts.Cluster, host.Now())
 	if err != nil {
 		return err
@@ -68,7 +73,12 @@ func createAll(host Host, opts Options) error {
 		}
 	}
 	printTokens := func() {}
-	if !founded {
+	if opts.lost != nil {
+		printTokens = func() { host.printf(heldNote) }
+		if err := manager.KeepTokens(founder.home, []fsm.Token{}); err != nil { // the Kubernetes manifests name the file
+			return err
+		}
+	} else if !founded {
 		scraper, err := opts.writeScraperFiles(ca)
 		if err != nil {
 			return err
@@ -81,27 +91,41 @@ func createAll(host Host, opts Options) error {
 		}
 	}
 	for _, m := range missing {
-		if err := m.finishHome(); err != nil {
+		if err := m.finishHome(host); err != nil {
 			return err
 		}
 		host.printf("%s is the home of %s, which the other members reach at %s.", m.home, m.id, m.advertise)
 	}
 	host.printf("The cluster's CA key is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
 	printTokens()
+	printNextStepsForAll(host, opts, missing)
+	return nil
+}
+
+func idsOf(homes []homeSpec) (ids []string) {
+	for _, m := range homes {
+		ids = append(ids, m.id)
+	}
+	return ids
+}
+
+func printNextStepsForAll(host Host, opts Options, missing []homeSpec) {
 	if opts.KeyFile == "" && !opts.DemoChain && slices.ContainsFunc(missing, homeSpec.signs) {
 		host.printf("Next: put the producer's private key into each home's keys file, mode 0600.")
 		if len(opts.Readers) > 0 {
 			host.printf("Readers get no key.")
 		}
 	}
-	if !opts.DemoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
+	if opts.DemoChain || opts.lost != nil {
+		return
+	}
+	if !opts.FromBackup && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
 		host.printf("Next: give each node its chain data: " +
 			"set a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
-	if !opts.DemoChain && slices.ContainsFunc(missing, homeSpec.signs) {
+	if slices.ContainsFunc(missing, homeSpec.signs) {
 		host.printf(takeoverNote)
 	}
-	return nil
 }
 
 // hasCAKeyOf reports whether this home has the key of the CA that a complete home trusts. On error it does not, so

@@ -31,6 +31,8 @@ type attempt struct {
 	Founds string      `json:"founds,omitempty"` // see Options.foundingIdentity
 	Join   string      `json:"join,omitempty"`   // the join string, for reuse by a rerun
 	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the tokens that init printed
+
+	Restores bool `json:"restores,omitempty"` // the member founds its cluster from a record
 }
 
 func readAttempt(home string) (attempt, error) {
@@ -60,7 +62,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 		return err
 	}
 	old, _ := readConfig(home) // nil if there is none
-	sameCluster := !local.IsFirstStart(home) || !opts.hasOptions() || opts.Join == last.Join
+	sameOrigin := opts.Join == last.Join && opts.foundsFromRecord() == last.Restores
+	sameCluster := !local.IsFirstStart(home) || !opts.hasOptions() || sameOrigin
 	regenerate := !IsComplete(home) || (opts.hasOptions() && (string(options) != last.Options || !sameCluster))
 	if err := checkCorrection(opts, last, regenerate); err != nil {
 		return err
@@ -120,6 +123,8 @@ func (opts Options) foundingIdentity() string {
 	}
 	return fmt.Sprint(opts.Cluster, " ", opts.ID, " ", opts.Producers)
 }
+
+func (opts Options) foundsFromRecord() bool { return opts.restores() && opts.Join == "" }
 
 func checkCorrection(opts Options, last attempt, regenerate bool) error {
 	if !regenerate {
@@ -231,6 +236,10 @@ func resetMembership(home string, last attempt, sameCluster, regenerate bool) er
 		return updateAttempt(home, func(a *attempt) { a.Tokens = nil })
 	case last.Join != "" || hasOtherMembers(home):
 		return nil
+	case last.Restores && !regenerate: // the record has settled the chain
+		return nil
+	case last.Restores: // the record is read again
+		return setAside(home, clusterFiles...)
 	case regenerate: // the certificate contains the ID and the address
 		clusterFiles = append(clusterFiles, "tls/cert.pem")
 	}
@@ -246,6 +255,7 @@ func regenerateConfig(ctx context.Context, host Host, opts Options, options []by
 	if err := updateAttempt(opts.Home, func(a *attempt) {
 		a.Options = ""
 		a.Join = opts.Join
+		a.Restores = opts.foundsFromRecord()
 		a.Founds = opts.foundingIdentity()
 	}); err != nil {
 		return err

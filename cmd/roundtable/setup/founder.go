@@ -32,6 +32,11 @@ func Found(host Host, opts Options) error {
 	if err := m.check(); err != nil {
 		return err
 	}
+	if opts.lost != nil {
+		if err := opts.lost.prepareFounder(home, []string{m.id}, host.Now()); err != nil {
+			return err
+		}
+	}
 	files := security.InHome(home)
 	ca, gossipKey, err := security.Found(files, opts.Cluster, host.Now())
 	if err != nil {
@@ -40,11 +45,13 @@ func Found(host Host, opts Options) error {
 	if err := ca.Admit(files, m.id, m.sans(), gossipKey, host.Now()); err != nil {
 		return err
 	}
-	printTokens, err := prepareFounding(host, home, opts.TokenDir)
-	if err != nil {
-		return err
+	printTokens := func() { host.printf(heldNote) }
+	if opts.lost == nil {
+		if printTokens, err = prepareFounding(host, home, opts.TokenDir); err != nil {
+			return err
+		}
 	}
-	if err := m.finishHome(); err != nil {
+	if err := m.finishHome(host); err != nil {
 		return err
 	}
 	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.",
@@ -55,7 +62,7 @@ func Found(host Host, opts Options) error {
 		return nil
 	}
 	printNextSteps(host, m)
-	if !m.NoProducer {
+	if !m.NoProducer && m.lost == nil {
 		host.printf("  %s", takeoverNote)
 	}
 	host.printf("  For each further member: roundtable members add ID%s", instance.Flag(home))
@@ -162,6 +169,9 @@ func removeOwnTokenFiles(home, dir string) error {
 	return nil
 }
 
+const heldNote = "The cluster is held: it signs, pays and sends nothing, and accepts none of its tokens, " +
+	"until you run: roundtable takeover"
+
 const takeoverNote = "On an existing chain, the cluster signs nothing until you run: roundtable takeover"
 
 func printNextSteps(host Host, m homeSpec) {
@@ -174,12 +184,13 @@ func printNextSteps(host Host, m homeSpec) {
 	} else if m.keyFile != "" {
 		host.printf("  The producer's key stays in %s; config.toml refers to it.", m.keyFile)
 	}
-	if !m.witness && m.Start.Snapshot == "" {
+	isRestored := m.lost != nil
+	if !m.witness && m.Start.Snapshot == "" && !m.FromBackup && !isRestored {
 		host.printf("  Give the node its chain data: set a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
 		host.printf("    or copy blocks and state into %s. The node waits until then.", filepath.Join(m.home, "node", "data"))
 	}
-	if !m.witness && len(m.peers) == 0 && m.Start.Template == "" {
+	if !m.witness && len(m.peers) == 0 && m.Start.Template == "" && !isRestored {
 		host.printf("  List the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
 	}
 	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {

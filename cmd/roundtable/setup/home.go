@@ -36,6 +36,8 @@ type homeSpec struct {
 	peers     []string // p2p addresses
 	nodeArgs  []string
 	keyFile   string // if empty, the home's "keys" file
+
+	dataBackup string // with FromBackup: the ID of the backup to start from; "" for the newest snapshot
 }
 
 func (opts Options) spec(home, id, advertise string) homeSpec {
@@ -82,13 +84,19 @@ func (m homeSpec) check() error {
 }
 
 // finishHome creates the rest of the home. config.toml is written last, to mark completion.
-func (m homeSpec) finishHome() error {
+func (m homeSpec) finishHome(host Host) (err error) {
 	if !m.witness {
 		if err := update.LayOut(m.home); err != nil {
 			return err
 		}
 	}
-	return durable.Create(filepath.Join(m.home, "config.toml"), m.render())
+	text := m.render()
+	if m.lost != nil {
+		if text, err = m.restoreSettings(host); err != nil {
+			return err
+		}
+	}
+	return durable.Create(filepath.Join(m.home, "config.toml"), text)
 }
 
 // advertisedAddr returns the address at which others reach one of this member's ports.
@@ -221,10 +229,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	if m.PublicAPI != "" {
 		p("[public_api]\nlisten = %q\n", m.PublicAPI)
 	}
-	p("# The chain snapshot that the node first starts from. You can leave this set: newer snapshots supersede it.")
-	comment := commentUnless(m.Start.Snapshot != "")
-	p("%s[bootstrap]", comment)
-	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, instance.Of(m.home).Home()+"/snapshot.bin"))
+	m.renderBootstrap(p)
 	p("")
 	p("# Where roundtable upgrade TAG downloads nodeos. Without this, put versions/TAG, with its run.toml and")
 	p("# binaries, on each member yourself.")
@@ -236,6 +241,20 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# hook = \"before-upgrade\"     # runs before this node stops for an upgrade; if it fails, nothing is stopped")
 	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; " +
 		"\"auto\" does it automatically")
+}
+
+func (m homeSpec) renderBootstrap(p func(format string, args ...any)) {
+	p("# The chain snapshot that the node first starts from. You can leave this set: newer snapshots supersede it.")
+	comment := commentUnless(m.Start.Snapshot != "" || m.FromBackup)
+	p("%s[bootstrap]", comment)
+	switch {
+	case m.dataBackup != "":
+		p("backup = %q", m.dataBackup)
+	case m.FromBackup:
+		p("latest = true")
+	default:
+		p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, instance.Of(m.home).Home()+"/snapshot.bin"))
+	}
 }
 
 func (m homeSpec) renderSigner(p func(format string, args ...any)) {

@@ -91,7 +91,9 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 }
 
 // hasOptions reports whether the options describe a member. If not, the home is used as is.
-func (opts Options) hasOptions() bool { return opts.Cluster != "" || opts.Join != "" }
+func (opts Options) hasOptions() bool {
+	return opts.Cluster != "" || opts.Join != "" || opts.restores()
+}
 
 // putInputs copies the operator's files into the home. It replaces none until it has checked them all.
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {

@@ -51,6 +51,11 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err := CheckUnused(home); err != nil {
 		return err
 	}
+	if opts.lost != nil {
+		if err := opts.lost.checkInvitation(join); err != nil {
+			return err
+		}
+	}
 	opts.ID = join.Member
 	m := opts.spec(home, opts.ID, opts.Advertise).withInvitation(join)
 	if err := m.check(); err != nil {
@@ -88,7 +93,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err := files.Put(issued, []byte(joined.GossipKey)); err != nil {
 		return err
 	}
-	if err := m.finishHome(); err != nil {
+	if err := m.finishHome(host); err != nil {
 		return err
 	}
 	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
@@ -116,9 +121,13 @@ func parseJoin(text string) (security.Join, error) {
 // supplies.
 func (m homeSpec) withInvitation(join security.Join) homeSpec {
 	m.id = join.Member
+	m.joins = []string{"unknown:1"}
+	return m.withUnknownCluster()
+}
+
+func (m homeSpec) withUnknownCluster() homeSpec {
 	m.Cluster = "unknown"
 	m.Producers = []string{"unknown"}
-	m.joins = []string{"unknown:1"}
 	if m.NoProducer {
 		m.Producers = nil
 	}

@@ -30,6 +30,9 @@ func Listeners(c *config.Config) []Listener {
 	if c.PublicAPI.Listen != "" {
 		all = append(all, Listener{Key: "public_api.listen", Address: c.PublicAPI.Listen})
 	}
+	if c.Page.Listen != "" {
+		all = append(all, Listener{Key: "page.listen", Address: c.Page.Listen})
+	}
 	if c.Manager.Reader {
 		all = append(all, Listener{Key: "reader.listen", Address: c.Reader.Listen})
 	}

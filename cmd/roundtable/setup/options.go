@@ -48,6 +48,13 @@ type Options struct {
 	PublicAPI    string     // listen address; empty disables it
 	ReaderListen string     // empty for the default
 	Neighbors    []Neighbor // the other instances, whose ports are taken
+
+	// These are left out of the fingerprint while unused, so that it stays the same for an existing home.
+
+	Restore    RestoreOptions `json:",omitzero"`
+	FromBackup bool           `json:",omitzero"` // set bootstrap.latest
+
+	lost *lostCluster // the record that Restore names, once it is read
 }
 
 // Signs reports whether the described member needs the producer's key.
@@ -56,6 +63,9 @@ func (opts Options) Signs() bool { return !opts.Witness && !opts.Reader && !opts
 // Check validates the flags and fills in defaults, before anything is written.
 func (opts *Options) Check() error {
 	seeHelp := "see: roundtable init --help"
+	if err := opts.checkRestore(); err != nil {
+		return err
+	}
 	forms := 0
 	for _, given := range []bool{opts.Dir != "" || len(opts.Members) > 0, opts.Join != "", opts.ID != ""} {
 		if given {
@@ -83,7 +93,7 @@ func (opts *Options) Check() error {
 	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
 		return exit.Usagef("give the producers a cluster of their own",
 			"--no-producer cannot be combined with --producers, --key-file or --demo-chain")
-	case opts.Join == "" && (opts.Cluster == "" || (len(opts.Producers) == 0 && !opts.NoProducer)):
+	case opts.Join == "" && !opts.restores() && (opts.Cluster == "" || (len(opts.Producers) == 0 && !opts.NoProducer)):
 		return exit.Usagef("for relays and API nodes, use --no-producer",
 			"--cluster and --producers are missing: specify the cluster's name and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
@@ -129,6 +139,9 @@ func (opts Options) Validate() error {
 		return err
 	}
 	m := opts.spec(opts.Home, opts.ID, opts.Advertise)
+	if opts.Join == "" && opts.restores() {
+		return m.withUnknownCluster().check()
+	}
 	if opts.Join == "" {
 		return m.check()
 	}

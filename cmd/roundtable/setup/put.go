@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/cmd/roundtable/transfer"
 	"roundtable/internal/difference"
 	"roundtable/internal/durable"
 	"roundtable/internal/hint"
 	"roundtable/internal/writeback"
+	"roundtable/manager/transfer"
 )
 
 // Input opens a file to be copied into a home.

@@ -49,6 +49,11 @@ func Run(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	opts.useHomeFiles()
+	if opts.restores() {
+		if err := opts.readRecord(ctx, host); err != nil {
+			return err
+		}
+	}
 	if err := checkNodeos(ctx, host, opts); err != nil {
 		return err
 	}

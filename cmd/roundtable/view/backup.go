@@ -193,3 +193,15 @@ func taskResult(o wire.Operation) string {
 	}
 	return text
 }
+
+// RecordLine says whether the cluster could be restored from its repositories.
+func RecordLine(r wire.Record) string {
+	text := "the cluster is not saved yet"
+	if r.SavedAt != "" {
+		text = "the cluster was saved " + Age(time.Duration(r.AgeSeconds*float64(time.Second))) + " ago"
+	}
+	if r.Problem != "" {
+		text += "; " + r.Problem
+	}
+	return text
+}

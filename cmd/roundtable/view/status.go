@@ -43,6 +43,9 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	for _, b := range o.Backups {
 		w.Para("", "backup    ", backupSummary(b))
 	}
+	if o.Record != nil {
+		w.Para("", "record    ", RecordLine(*o.Record))
+	}
 	if o.Jobs != nil {
 		w.Para("", "jobs      ", jobsLine(*o.Jobs))
 	}
@@ -94,6 +97,9 @@ func printHolder(w *term.Printer, o wire.Overview) {
 // holderLine describes the holder, but reports "unknown" if there is no leader and the last known lease has expired.
 // Without a leader, a member cannot know what happened after that lease.
 func holderLine(o wire.Overview) string {
+	if o.Hold != nil {
+		return "nobody: the cluster is held"
+	}
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if revokedByRecovery(l) {
 			return "unknown without a quorum"

@@ -109,6 +109,10 @@ func (p *Plan) Apply(now time.Time) error {
 	if text, err := textfile.Read(p.config.File()); err != nil || !bytes.Equal(text, p.original) {
 		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "run the import again")
 	}
+	return p.writeFiles(now)
+}
+
+func (p *Plan) writeFiles(now time.Time) error {
 	home := p.config.Manager.Home
 	copyDir := filepath.Join(home, "replaced", now.UTC().Format("import-20060102-150405.000"))
 	var plain, definitions []string

@@ -90,6 +90,10 @@ func (p *Plan) addFixedFile(f file) error {
 	if _, err := os.Stat(path); err == nil && (f.Content == nil || hasContent(path, f)) {
 		return nil
 	}
+	if p.isNewHome { // the rest of a lost cluster must not wait for one file
+		p.Warnings = append(p.Warnings, path+" is outside the home, and was not restored: install it yourself")
+		return nil
+	}
 	return hint.With(fmt.Errorf("%s is missing or differs, and an import writes nothing outside the home", path),
 		"install that file yourself, or list its group in manager.own_settings")
 }

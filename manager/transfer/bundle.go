@@ -91,12 +91,12 @@ func (b *bundle) seal(c *config.Config) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var plain bytes.Buffer
-	if err := newEncoder(&plain).Encode(b); err != nil {
+	plain, err := marshal(b)
+	if err != nil {
 		return nil, err
 	}
 	block := &pem.Block{
-		Type: blockType, Bytes: keys[0].Seal(nil, nil, plain.Bytes(), nil),
+		Type: blockType, Bytes: keys[0].Seal(nil, nil, plain, nil),
 		Headers: map[string]string{"Version": formatVersion, "Cluster": c.Cluster.Name},
 	}
 	block.Headers["Checksum"] = checksum(block)
@@ -106,6 +106,12 @@ func (b *bundle) seal(c *config.Config) ([]byte, error) {
 // checksum distinguishes corruption from a wrong key, which the cipher alone cannot do.
 func checksum(block *pem.Block) string {
 	return fmt.Sprintf("%x", sha256.Sum256(append([]byte(block.Headers["Cluster"]), block.Bytes...)))
+}
+
+func marshal(b *bundle) ([]byte, error) {
+	var text bytes.Buffer
+	err := newEncoder(&text).Encode(b)
+	return text.Bytes(), err
 }
 
 // newEncoder returns an encoder that does not escape the & in URLs.

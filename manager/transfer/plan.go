@@ -17,7 +17,6 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/textfile"
 	"roundtable/internal/textutil"
-	"roundtable/manager"
 )
 
 // Plan is a validated import that is ready to apply. Its exported fields contain no secrets.
@@ -39,6 +38,7 @@ type Plan struct {
 	newer         []file            // job files skipped because this host's are newer
 
 	hasBackups func(repository string) bool
+	isNewHome  bool // see Unpack
 }
 
 // Change is one line of a plan.
@@ -59,10 +59,7 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{
-		From: b.Member, Changes: []Change{}, config: c, original: text, text: text, hasBackups: hasBackups,
-		values: map[string][]byte{}, fileOf: map[string]string{}, importedFiles: map[string][]byte{},
-	}
+	p := newPlan(c, text, b, hasBackups)
 	if err := p.addSettings(b); err != nil {
 		return nil, err
 	}
@@ -83,6 +80,13 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 		return nil, err
 	}
 	return p, p.check()
+}
+
+func newPlan(c *config.Config, text []byte, b *bundle, hasBackups func(repository string) bool) *Plan {
+	return &Plan{
+		From: b.Member, Changes: []Change{}, config: c, original: text, text: text, hasBackups: hasBackups,
+		values: map[string][]byte{}, fileOf: map[string]string{}, importedFiles: map[string][]byte{},
+	}
 }
 
 // Covers reports whether the import includes a config key, changed or not.
@@ -143,7 +147,7 @@ func (p *Plan) warnAboutExtraJobs() {
 	if !config.SharesTopic(p.config, sharedconf.JobFiles) {
 		return
 	}
-	paths, err := manager.SharedJobFiles(p.config)
+	paths, err := sharedJobFiles(p.config)
 	if err != nil { // one broken file must not hide the others
 		paths = fsutil.Glob(p.config.Jobs.Dir, "*.toml")
 	}

@@ -14,13 +14,28 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
 	"roundtable/internal/textfile"
-	"roundtable/manager"
 )
 
 // Export returns the shared settings of a home and their files, encrypted for the cluster's members. It omits disabled
 // features, so that copying in the wrong direction turns nothing off. If groups of settings are named, it exports only
 // those.
 func Export(c *config.Config, groups ...string) ([]byte, error) {
+	b, err := collect(c, groups)
+	if err != nil {
+		return nil, err
+	}
+	if len(b.Settings)+len(b.Jobs) == 0 && b.Partial {
+		return nil, hint.With(fmt.Errorf("%s has no settings to share in %s", c.Manager.ID, strings.Join(groups, ", ")),
+			"export on the host where you have set those up")
+	} else if len(b.Settings)+len(b.Jobs) == 0 {
+		return nil, hint.With(fmt.Errorf("%s has no settings to share", c.Manager.ID),
+			"export on the host where you have set up notifications, backups or jobs")
+	}
+	return b.seal(c)
+}
+
+// collect reads the named groups of shared settings, or all of them.
+func collect(c *config.Config, groups []string) (*bundle, error) {
 	text, err := textfile.Read(c.File())
 	if err != nil {
 		return nil, err
@@ -30,7 +45,7 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 		return nil, err
 	}
 	e := exporter{config: c, hostKeys: readHostKeys(c)}
-	b := bundle{Member: c.Manager.ID, Repositories: c.Backup.Writable(), Partial: len(groups) > 0}
+	b := &bundle{Member: c.Manager.ID, Repositories: c.Backup.Writable(), Partial: len(groups) > 0}
 	if slices.Contains(groups, sharedconf.Repositories.Group()) { // a repository is useless without its credentials
 		groups = append(slices.Clone(groups), sharedconf.Credentials.Group())
 	}
@@ -52,14 +67,7 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 			return nil, hint.With(fmt.Errorf("jobs: %w", err), "use --only to export other groups without the jobs")
 		}
 	}
-	if len(b.Settings)+len(b.Jobs) == 0 && b.Partial {
-		return nil, hint.With(fmt.Errorf("%s has no settings to share in %s", c.Manager.ID, strings.Join(groups, ", ")),
-			"export on the host where you have set those up")
-	} else if len(b.Settings)+len(b.Jobs) == 0 {
-		return nil, hint.With(fmt.Errorf("%s has no settings to share", c.Manager.ID),
-			"export on the host where you have set up notifications, backups or jobs")
-	}
-	return b.seal(c)
+	return b, nil
 }
 
 type exporter struct {
@@ -102,7 +110,7 @@ func (e *exporter) addFiles(s *setting, f config.SharedField) error {
 func importedName(key string) string { return filepath.Join("imported", key) }
 
 func (e *exporter) jobFiles() ([]file, error) {
-	paths, err := manager.SharedJobFiles(e.config)
+	paths, err := sharedJobFiles(e.config)
 	if err != nil {
 		return nil, err
 	}
