@@ -70,6 +70,11 @@ roundtable_secrets_dir: "{{ inventory_dir }}/secrets/{{ roundtable_cluster }}"
 # The ids of members that have lost their homes and may be replaced: -e roundtable_replace=m1,m2
 roundtable_replace: ""
 
+# After the loss of all hosts, the name of the repository in roundtable_config that has the cluster's record:
+# -e roundtable_restore=default. roundtable_secrets_dir must have ca.key. roundtable_record names an older record.
+roundtable_restore: ""
+roundtable_record: ""
+
 # Seconds to wait for the cluster to be healthy, and for a member that was started or changed to be in sync.
 roundtable_health_timeout: 180
 roundtable_sync_timeout: 3600

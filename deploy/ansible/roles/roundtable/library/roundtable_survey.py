@@ -94,7 +94,7 @@ def cluster_view(home):
         "members": [member["id"] for member in status["members"]],
         "unfit": [member["id"] for member in status["members"] if not member["fit"]],
         "holder": lease["holder"],
-        "has_produced": lease["epoch"] > 0,
+        "has_produced": lease["epoch"] > 0 and "hold" not in status,
         "yielded": "yielded" in lease,
         "finalizer_keys": status.get("finalizer_keys", {}),
     }
