@@ -29,8 +29,10 @@ type cli struct {
 }
 
 // prepare creates a command without starting it.
-func (c cli) prepare(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(c.t.Context(), filepath.Join(built, "roundtable"), args...)
+func (c cli) prepare(args ...string) *exec.Cmd { return c.prepareIn(c.t.Context(), args...) }
+
+func (c cli) prepareIn(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(built, "roundtable"), args...)
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "ROUNDTABLE_") {
 			cmd.Env = append(cmd.Env, v)

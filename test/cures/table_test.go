@@ -94,6 +94,7 @@ var elsewhere = map[string]string{
 	"last_resort_unready":  "jobs/lastresort_test.go:TestOnlyTheChainDecides",
 	"signing_key_missing":  "cluster/signingkey_test.go:TestAKeyThatIsAddedTooLate",
 	"signing_key_retained": "cluster/signingkey_test.go:TestAKeyThatIsRemovedTooEarly",
+	"held":                 "cluster/restore_test.go:TestALostClusterComesBack",
 	"job_in_doubt":         "jobs/recover_test.go:TestARecoveryPaysNothingAgain",
 	"reader_gap":           "reader/hold_test.go:TestAGapIsFilledByAReplay",
 	"reader_node_held":     "reader/hold_test.go:TestTheNodeIsHeld",
@@ -116,7 +117,7 @@ var reasons = map[string]string{
 	"it needs hosts that are restored from images; the episodes follow its hint when it comes":        "histories_differ",
 	"its cure is a transaction to the system contract, sent with another program": "finalizer_silent not_registered " +
 		"finalizer_key_exposed",
-	"it takes five minutes to hours to arise":                  "snapshot_old reader_uploads_late job_stuck job_behind",
+	"it takes five minutes to hours to arise":                  "snapshot_old reader_uploads_late job_stuck job_behind record_missing",
 	"it takes hundreds of pinned backups":                      "catalogue_full",
 	"it depends on elections that a test cannot cause at will": "members_far_apart",
 }

@@ -148,6 +148,7 @@ func apiText(s spec) string {
 		b.WriteString(about + "\n")
 	}
 	b.WriteString("\n## Requests\n\nEach has the role that it needs, and the parameters that no earlier one has explained.\n")
+	b.WriteString(examplesHead)
 	told := known{}
 	paths := s.object.object("paths")
 	for _, path := range paths.keys {
@@ -184,6 +185,9 @@ func (s spec) operation(b *strings.Builder, title string, op, all object, told k
 		fmt.Fprintf(b, " %s", about)
 	}
 	b.WriteString("\n")
+	if !strings.HasPrefix(title, "GET ") {
+		s.example(b, title, op)
+	}
 	var rows strings.Builder
 	for _, p := range append(all.list("parameters"), op.list("parameters")...) {
 		p = s.follow(p)

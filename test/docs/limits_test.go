@@ -25,7 +25,7 @@ var documentedLimits = map[string]string{
 	"a join string":                "internal/security.maxJoin",
 	"the overlay":                  "fsm.MaxOverlay",
 	"any other text file":          "internal/textfile.MaxSize",
-	"the files of a `home export`": "cmd/roundtable/transfer.maxContent",
+	"the files of a `home export`": "manager/transfer.maxContent",
 	"the path of a socket":         "config.maxSocketPath",
 	"nesting in a TOML":            "internal/tomlfile.MaxNesting",
 	"a bootstrap archive":          "backup/runner.maxArchiveEntries",

@@ -44,6 +44,7 @@ func TestAnsible(t *testing.T) {
 // deployment is a cluster that Ansible manages.
 type deployment struct {
 	cluster
+	docker  string // the network
 	ansible *controller
 	guide   *chapter
 	play    string // the command that runs the playbook
@@ -65,7 +66,7 @@ func bareHosts(t *testing.T) (docker string, hosts []*machine) {
 func newDeployment(t *testing.T, programs string, r release) *deployment {
 	t.Helper()
 	docker, hosts := bareHosts(t)
-	d := &deployment{cluster: cluster{t: t, hosts: hosts}, guide: read(t, "ansible.md", "## Install")}
+	d := &deployment{cluster: cluster{t: t, hosts: hosts}, docker: docker, guide: read(t, "ansible.md", "## Install")}
 	d.chain = begin(t, docker, r.program)
 	for _, m := range d.hosts {
 		m.up()

@@ -64,10 +64,10 @@ systemctl start nodeos`)
 // followGuidesAs runs, as root, the commands of the guides that touch the files of a home with another owner.
 func (m *machine) followGuidesAs(owner string) {
 	backups, keys := read(m.t, "backups.md", "## Set up"), read(m.t, "security.md", "## Change keys")
-	m.run(backups.take("", 0) + "\n" + backups.take("", 1))
+	m.run("roundtable backup keygen backup.key\nroundtable home put backup.key")
 	m.run("roundtable home allow /mnt/backups\n" + addRepository)
 	// The guide restarts the service first, which would cost this only member its slots.
-	m.expect(strings.TrimSpace(backups.take("", 4))+" 2>&1 || echo refused",
+	m.expect(strings.TrimSpace(backups.take("", 1))+" 2>&1 || echo refused",
 		"(?s)writes, reads, lists and deletes.*read-only for the running manager.*refused$")
 	m.run("rm /etc/systemd/system/roundtable.service.d/allow-*")
 

@@ -79,46 +79,40 @@ func (o *operator) appendTo(file, text string) {
 	o.hosts[0].enter("cat >> "+file, "\n"+text+"\n")
 }
 
-// configure follows the steps 1 to 5.
+// configure follows the steps 1 to 4.
 func (o *operator) configure() {
 	const config = "/var/lib/roundtable/config.toml"
 	take := o.list.take
-	o.run(take("1.", 0), o.switchKey.Export())
-	o.appendTo(config, take("1.", 1))
-	o.run(take("1.", 2))
+	o.run(take("1.", 0), o.switchKey.Export(), o.jobKey.Export())
+	o.run(take("2.", 0), o.inbox.url+"/chat", o.inbox.url+"/heartbeat", o.credentials())
+	o.run("mv backup.key safe.key")
 
-	o.run(take("2.", 0), o.inbox.url+"/chat", o.inbox.url+"/heartbeat")
-	o.appendTo(config, take("2.", 1))
+	settings := take("3.", 0, "https://s3.example.com", o.s3, "eu-central-1", "us-east-1")
+	beforeRepository, repository, _ := strings.Cut(settings, "[backup.")
+	o.appendTo(config, "[backup."+repository+"\n"+beforeRepository) // the pager belongs to [notify]
 	o.addPager()
-	o.run(take("2.", 2))
+	o.hosts[0].resave(config)
+	o.run(take("3.", 1))
 	o.inbox.await(o.hosts[0], "/chat")
 	o.inbox.await(o.hosts[0], "/heartbeat")
 
-	o.run(take("3.", 0))
-	o.run("cp backup.key safe.key")
-	o.run(take("3.", 1), o.credentials())
-	o.appendTo(config, take("3.", 2, "https://s3.example.com", o.s3, "eu-central-1", "us-east-1"))
-	o.run(take("3.", 3))
-
-	o.hosts[0].resave(config)
-	o.run(take("4.", 0), o.jobKey.Export())
 	o.awaitLack("m2", "notifications", "backup", "finalizer")
-	o.run(take("5.", 0))
+	o.run(take("4.", 0))
 	o.awaitEqualSettings()
 }
 
-// putToWork follows the steps 6 to 9.
+// putToWork follows the steps 5 to 8.
 func (o *operator) putToWork() {
 	bp1, take := o.hosts[0], o.list.take
 	o.produceOnM1()
-	o.run(take("6.", 0))
+	o.run(take("5.", 0))
 
-	o.appendTo("claim.toml", take("7.", 0))
+	o.appendTo("claim.toml", take("6.", 0))
 	bp1.resave("claim.toml")
-	o.run(take("7.", 1))
+	o.run(take("6.", 1))
 	bp1.until("the rewards are claimed", "roundtable job show claim --output json", `"outcome": "done"`)
 
-	o.run(take("8.", 0))
+	o.run(take("7.", 0))
 	o.run(`sed -i -E 's/- m([123]):/- bp\1.example.org:/' prometheus/targets.yml`)
 	o.steps += 2 // move the folder and start Prometheus, for which curl stands in
 	bp1.expect(`cd prometheus; for target in $(grep -o 'bp.*:9080' targets.yml); do
@@ -126,7 +120,7 @@ func (o *operator) putToWork() {
 			grep -c ^roundtable_
 	done`, `^\d+\n\d+\n\d+$`)
 
-	for _, line := range o.lines(take("9.", 0)) {
+	for _, line := range o.lines(take("8.", 0)) {
 		bp1.typeIn(line + " || true")
 		bp1.expectComplete(line)
 	}
@@ -141,7 +135,7 @@ func (m *machine) expectComplete(doctor string) {
 		m.t.Errorf("%s: got this report, want nothing missing:\n%s", doctor, out)
 	}
 	for _, item := range []string{
-		"finalizer", "notifications", "heartbeat", "repository", "backup", "backup plan", "job", "claim", "prometheus",
+		"finalizer", "notifications", "heartbeat", "repository", "backup", "record", "backup plan", "job", "claim", "prometheus",
 	} {
 		if !strings.Contains(out, fmt.Sprintf("\n%-8s %-14s ", "ok", item)) {
 			m.t.Errorf("%s: got this report, want %q to be ok:\n%s", doctor, item, out)

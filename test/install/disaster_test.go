@@ -35,11 +35,11 @@ func (c *cluster) replaceFounder() {
 	page := read(c.t, "troubleshooting.md", "## Replace a member")
 	bp1.run("systemctl stop roundtable; rm -rf /var/lib/roundtable/*")
 	invitation := bp2.run(page.take("", 0, "remove m3", "remove m1 --yes", "m3", "m1")) // --yes: there is no terminal
-	join := read(c.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp1", " --snapshot snapshot.bin", "")
-	bp1.enter("! "+join, lastLine(invitation)+"\n")
+	join := read(c.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp1", "--snapshot snapshot.bin", "--from-backup")
+	bp1.enter(join, lastLine(invitation)+"\n")
 	bp2.trustedBy(bp1)
 	bp2.run(page.take("", 1, "bp3", "bp1"))
-	bp1.run(read(c.t, "backups.md", "## Restore a member").take("Start a new member from a backup", 0))
+	bp1.run("roundtable init --start")
 	page.complete()
 }
 

@@ -18,44 +18,74 @@ import (
 	"roundtable/test/setup"
 )
 
-// TestThreeHostsOnTheSystemContract follows the guide with a real nodeos, on a chain with instant finality. A sandbox
-// on this machine runs the other producers, and the node that produces and votes for us until the takeover.
+// TestThreeHostsOnTheSystemContract follows the guide with a real nodeos, on a chain with instant finality. Then it
+// loses all hosts, and follows the guide to backups.
 func TestThreeHostsOnTheSystemContract(t *testing.T) {
+	s := newRealSite(t)
+	var snapshot struct {
+		File string `json:"snapshot_name"`
+	}
+	answer := must(t, "curl", "-fsS", "-X", "POST", s.Rest().NodeHTTP()+"/v1/producer/create_snapshot")
+	box.Must(t, json.Unmarshal([]byte(answer), &snapshot))
+	hosts := s.bootHosts("bp1", "bp2", "bp3")
+	for _, m := range hosts {
+		m.bring(setup.Load(t, s.KeyFile()), snapshot.File)
+	}
+
+	guide, bp1 := read(t, "install.md", "## Three hosts"), hosts[0]
+	for _, printed := range (&cluster{t: t, hosts: hosts}).form(guide) {
+		signPrinted(s.Box, printed)
+	}
+	signPrinted(s.Box, bp1.run("! "+guide.take("3.", 0)))
+	bp1.until("a member has our vote", "roundtable members", `m\d .* active`)
+	bp1.until("the old node's window has just ended", "roundtable status", `next window in 0:1[567] `)
+	s.Stop(s.Members[0])
+	bp1.run(guide.take("3.", 0) + " --yes")
+	bp1.until("a window is signed and final", "roundtable round", `(?s)missed +none of.*#{12} +12 of 12 +0`)
+	bp1.run(guide.take("4.", 0) + "\nroundtable status")
+
+	s.loseAndRestore(hosts)
+}
+
+// realSite is a network for hosts with a real nodeos. A sandbox on this machine runs the other producers, and the node
+// that produces and votes for us until the takeover.
+type realSite struct {
+	*box.Box
+	nodeos, deb     string
+	docker, gateway string
+}
+
+func newRealSite(t *testing.T) realSite {
+	t.Helper()
 	nodeos, contracts := os.Getenv("ROUNDTABLE_TEST_NODEOS"), os.Getenv("ROUNDTABLE_TEST_CONTRACTS")
 	if nodeos == "" || contracts == "" {
 		t.Skip("needs ROUNDTABLE_TEST_NODEOS and ROUNDTABLE_TEST_CONTRACTS")
 	}
 	needDebian(t, "v0.0.1")
 	r := build(t, "v0.0.1")
-	b := box.New(t, filepath.Dir(r.program),
-		drill.Options{Managers: 1, Nodeos: nodeos, Contracts: contracts, Producers: 3, Savanna: true})
+	b := box.New(t, filepath.Dir(r.program), // with four producers, finality goes on without us
+		drill.Options{Managers: 1, Nodeos: nodeos, Contracts: contracts, Producers: 4, Savanna: true})
 	b.Up()
-	docker, hosts := bareHosts(t)
-	gateway := gatewayOf(t, docker)
-	forward(t, gateway+":9876", b.Rest().P2P())
-	var snapshot struct {
-		File string `json:"snapshot_name"`
-	}
-	answer := must(t, "curl", "-fsS", "-X", "POST", b.Rest().NodeHTTP()+"/v1/producer/create_snapshot")
-	box.Must(t, json.Unmarshal([]byte(answer), &snapshot))
-	for _, m := range hosts {
-		m.up().putProgram(nodeos, "/usr/bin/nodeos")
-		m.put(r.deb, "/root/")
-		m.bring(setup.Load(t, b.KeyFile()), snapshot.File)
-		m.run("echo " + gateway + " peer1.example.net >> /etc/hosts")
-	}
+	s := realSite{Box: b, nodeos: nodeos, deb: r.deb}
+	t.Cleanup(func() { must(t, "docker", "volume", "rm", "--force", s.docker) })
+	s.docker = newNetwork(t)
+	s.gateway = gatewayOf(t, s.docker)
+	forward(t, s.gateway+":9876", b.Rest().P2P())
+	return s
+}
 
-	guide, bp1 := read(t, "install.md", "## Three hosts"), hosts[0]
-	for _, printed := range (&cluster{t: t, hosts: hosts}).form(guide) {
-		signPrinted(b, printed)
+// bootHosts starts hosts that have nodeos, the package's file and a share.
+func (s realSite) bootHosts(names ...string) (hosts []*machine) {
+	for _, name := range names {
+		hosts = append(hosts, boot(s.T, s.docker, name+".example.org", "--cap-add", "SYS_PTRACE",
+			"--volume", s.docker+":/mnt/backups"))
 	}
-	signPrinted(b, bp1.run("! "+guide.take("3.", 0)))
-	bp1.until("a member has our vote", "roundtable members", `m\d .* active`)
-	bp1.until("the old node's window has just ended", "roundtable status", `next window in 0:(09|1[01]) `)
-	b.Stop(b.Members[0])
-	bp1.run(guide.take("3.", 0) + " --yes")
-	bp1.until("a window is signed and final", "roundtable round", `(?s)missed +none of.*#{12} +12 of 12 +0`)
-	bp1.run(guide.take("4.", 0) + "\nroundtable status")
+	for _, m := range hosts {
+		m.up().putProgram(s.nodeos, "/usr/bin/nodeos")
+		m.put(s.deb, "/root/")
+		m.run("echo " + s.gateway + " peer1.example.net >> /etc/hosts")
+	}
+	return hosts
 }
 
 // signPrinted sends the transaction that a command has printed for cleos.

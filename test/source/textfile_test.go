@@ -20,6 +20,7 @@ var decoder = regexp.MustCompile(`textfile\.(Decode|DecodeTidy|NewReader|Read|Re
 // readsRaw lists the files that need no decoding, with the reason.
 var readsRaw = map[string]string{
 	"api/join_repeat.go":               "a request comes from a program",
+	"manager/permission.go":            "the permission is ours",
 	"node/attach/guard.go":             "the guard file is ours",
 	"node/attach/keys.go":              "gate.ParseKeys decodes",
 	"node/attach/record.go":            "the record is ours",
