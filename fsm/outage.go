@@ -33,6 +33,7 @@ const (
 	OutageYielded     OutageCause = "yielded"      // it was the turn of a node outside the cluster
 	OutageMembersDown OutageCause = "members_down" // too few members ran for a majority
 	OutageNoLeader    OutageCause = "no_leader"    // enough ran, but they had no raft leader
+	OutageRecovered   OutageCause = "recovered"    // the holder was lost for good, until a recovery or a restore
 	OutageSigner      OutageCause = "signer"       // the holder's signer failed
 	OutageDeclined    OutageCause = "declined"     // the holder's nodeos ran, but built no block
 	OutageChainLost   OutageCause = "chain_lost"   // the other producers' blocks did not arrive

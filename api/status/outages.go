@@ -14,6 +14,7 @@ var causeTexts = map[fsm.OutageCause]string{
 	fsm.OutageYielded:     "the node outside the cluster did not sign",
 	fsm.OutageMembersDown: "there was no majority without MEMBERS, which were down",
 	fsm.OutageNoLeader:    "there was no raft leader",
+	fsm.OutageRecovered:   "members were lost, until the cluster was recovered or restored",
 	fsm.OutageChainLost:   "the cluster had lost the chain",
 	fsm.OutageSigner:      "the signer failed",
 	fsm.OutageDeclined:    "nodeos did not produce",

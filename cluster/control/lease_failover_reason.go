@@ -22,7 +22,7 @@ func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	switch {
 	case l.Epoch == 0:
 		text = "first lease"
-	case in.takeOver && in.state.Yielded != nil:
+	case in.takeOver && in.state.Yielded != nil && !l.Fenced():
 		return takeOverReason(takenBackPrefix + " from a node outside of this cluster")
 	case in.takeOver:
 		return takeOverReason(takenOverPrefix)

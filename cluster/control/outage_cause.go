@@ -18,8 +18,8 @@ import (
 // causeOrder lists a cause before those that it can bring about. Whatever makes our nodeos decline, such as too many
 // reversible blocks, may halt the other producers too.
 var causeOrder = []fsm.OutageCause{
-	fsm.OutageYielded, fsm.OutageMembersDown, fsm.OutageNoLeader, fsm.OutageSigner, fsm.OutageDeclined,
-	fsm.OutageChainLost, fsm.OutagePaused, fsm.OutageStopped, fsm.OutageNoMember,
+	fsm.OutageYielded, fsm.OutageMembersDown, fsm.OutageNoLeader, fsm.OutageRecovered, fsm.OutageSigner,
+	fsm.OutageDeclined, fsm.OutageChainLost, fsm.OutagePaused, fsm.OutageStopped, fsm.OutageNoMember,
 	fsm.OutageFailover, fsm.OutageHandoff, fsm.OutageRefused, fsm.OutageMinor, fsm.OutageDropped, fsm.OutageUnknown,
 }
 
@@ -175,6 +175,8 @@ func (n *Notes) addVacancy(s *fsm.State, l fsm.Lease, began chain.Slot, release,
 	last := end + countDelaySlots
 	reason := cmp.Or(release.Details().Reason, grant.Details().Reason)
 	switch cause, known := causeOfRelease[l.Cause]; {
+	case l.Fenced(): // it has no holder to name
+		n.add(fsm.OutageRecovered, first, last, "")
 	case cause == fsm.OutageDeclined:
 		n.add(cause, first, last, reason)
 	case known: // the reason says no more

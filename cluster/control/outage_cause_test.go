@@ -73,6 +73,10 @@ func TestTheCauseOfAnOutage(t *testing.T) {
 			tell: func(s story) { s.line("lease.transferred", "b", 3612, 0, fsm.Details{}) }},
 		"nobody is fit": {windows: empty, want: "no_member [a] [] its reason",
 			tell: func(s story) { s.moves(3590, fsm.ReleaseFault, "b", 3620) }},
+		"a restore": {windows: empty, want: "recovered [] []", tell: func(s story) {
+			s.moves(3590, fsm.ReleaseFault, "b", 3620)
+			s.Past[0].Holder = ""
+		}},
 		"a planned stop": {windows: empty, want: "stopped [a] [] its reason",
 			tell: func(s story) { s.moves(3590, fsm.ReleaseStop, "a", 3620) }},
 		"all signers": {windows: empty, want: "signer [] [failover]", tell: func(s story) {
