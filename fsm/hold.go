@@ -23,7 +23,10 @@ type Hold struct {
 	// Record is the name of the record that the cluster was restored from, and Saved its time in Unix ms.
 	Record string `json:"record,omitempty"`
 	Saved  int64  `json:"saved,omitempty"`
-	Later  int64  `json:"later,omitempty"` // the newest generation of another cluster that a member has found
+	// NewestIn is the repository in which that record must still be the newest at the takeover. It is "" if the
+	// operator named the record.
+	NewestIn string `json:"newest_in,omitempty"`
+	Later    int64  `json:"later,omitempty"` // the newest generation of another cluster that a member has found
 }
 
 // Generation says which of the clusters that descend from one founding this is. Since version 13.

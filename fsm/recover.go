@@ -28,6 +28,20 @@ type Recovery struct {
 // actions the lost members may have sent are marked as possibly run already [J6]. Repeating a recovery with a later
 // Beyond only extends the ranges.
 func (s *State) Recovered(r Recovery) *State {
+	next, isRepeat := s.withoutLost(r)
+	if isRepeat {
+		return next
+	}
+	gone := strings.Join(slices.Sorted(slices.Values(r.Lost)), ", ")
+	text := fmt.Sprintf("without %s; epoch %d signs nothing, the next one from slot %d",
+		gone, next.Lease.Epoch, next.Lease.Last+1)
+	line := Event{Kind: "cluster.recovered", Subject: r.By, Text: text, Data: Details{Lost: gone}}
+	next.record(Entry{Index: s.Index, At: r.At, By: r.By}, line)
+	return next
+}
+
+// withoutLost is Recovered without its line in the history.
+func (s *State) withoutLost(r Recovery) (_ *State, isRepeat bool) {
 	next := *s
 	members := map[string]Member{}
 	lost := maps.Clone(s.Lost)
@@ -46,7 +60,7 @@ func (s *State) Recovered(r Recovery) *State {
 			next.ban(id, r.At)
 		}
 	}
-	isRepeat := len(members) == len(s.Members) && s.Lease.Fenced()
+	isRepeat = len(members) == len(s.Members) && s.Lease.Fenced()
 	next.Members = members
 	next.Lost = lost
 	recorded := s.lastRecorded()
@@ -60,17 +74,12 @@ func (s *State) Recovered(r Recovery) *State {
 		LogGap{recorded, max(r.At, r.Beyond.UnixMilli())})
 	if isRepeat {
 		next.Lease.Last = max(s.Lease.Last, r.Beyond)
-		return &next
+		return &next, true
 	}
 	first := max(s.Lease.Last, s.LastBlock.Slot) + 1
 	next.grant(Lease{Epoch: s.Lease.Epoch + 1, First: first, Last: max(r.Beyond, first), Released: true}, chain.Block{})
 	next.LastBlock = chain.Block{} // the lost members' last block is unknown, so the next holder waits for none
-	gone := strings.Join(slices.Sorted(slices.Values(r.Lost)), ", ")
-	text := fmt.Sprintf("without %s; epoch %d signs nothing, the next one from slot %d",
-		gone, next.Lease.Epoch, next.Lease.Last+1)
-	line := Event{Kind: "cluster.recovered", Subject: r.By, Text: text, Data: Details{Lost: gone}}
-	next.record(Entry{Index: s.Index, At: r.At, By: r.By}, line)
-	return &next
+	return &next, false
 }
 
 // Fenced reports whether a recovery revoked the lease and none was granted since.

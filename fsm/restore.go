@@ -12,6 +12,7 @@ type Restoration struct {
 	Members []string // the members whose homes are made now, the founder first
 	At      int64    // Unix ms
 	Record  string   // the record's name
+	Named   bool     // the operator chose it, although it may not be the newest
 	Saved   int64    // when it was written, in Unix ms
 	Origin  string   // see Generation
 
@@ -36,10 +37,14 @@ func (s *State) Restored(r Restoration) (*State, error) {
 	for _, o := range s.RunningOperations() {
 		_ = next.endOperation(e, o.ID, "", Canceled, "the cluster was restored") // it is running
 	}
-	next = *next.Recovered(Recovery{By: e.By, Lost: s.MemberIDs(), At: r.At, Beyond: s.Lease.Last})
-	next.replaceMembers(s.MemberIDs(), r)
+	recovered, _ := next.withoutLost(Recovery{By: e.By, Lost: s.MemberIDs(), At: r.At, Beyond: s.Lease.Last})
+	next = *recovered
+	next.replaceMembers(slices.AppendSeq(s.MemberIDs(), maps.Keys(s.Lost)), r)
 	next.addHistory(e, ClusterRestored, s.Cluster.Name, "from the record of %s", chain.UTC(r.Saved))
 	hold := Hold{Index: s.Index, At: r.At, Since: since, Record: r.Record, Saved: r.Saved}
+	if !r.Named {
+		hold.NewestIn = r.Repository
+	}
 	return &next, next.beginHold(e, hold, Yield{Reason: "the cluster was restored"})
 }
 

@@ -160,7 +160,13 @@ func lineIncidents(state *fsm.State, now int64) (list []*incident) {
 		case "round.missed", "round.corrected", "round.filled":
 			isRecorded := state.Round.RecordedSince != 0 && e.At >= state.Round.RecordedSince
 			isIncident = !isRecorded
-		case "backup.damaged", fsm.ClusterHeld:
+		case "backup.damaged":
+			isIncident = true
+		case fsm.ClusterHeld:
+			i.Text = "the cluster was held: " + e.Text
+			isIncident = true
+		case fsm.ClusterRestored:
+			i.Text = "the cluster was restored " + e.Text
 			isIncident = true
 		case "cluster.recovered":
 			i.Text = e.Subject + " recovered the cluster without " + e.Details().Lost

@@ -13,7 +13,7 @@ const (
 	// maxRecordFailure is how long saving may fail without an alert.
 	maxRecordFailure = 10 * time.Minute
 	// maxUnsavedGeneration is the same after a takeover, when the jobs wait for the record.
-	maxUnsavedGeneration = 30 * time.Second
+	maxUnsavedGeneration = time.Minute
 
 	noSaverText = "no running member has both the CA key and a repository"
 )
@@ -96,6 +96,10 @@ func (s *Snapshot) checkHold(alerts *Alerts) {
 			Detail(effect + "; stop these hosts, unless that cluster is gone").Since(h.At)
 		return
 	}
-	alerts.Add(wire.AlertHeld, "the cluster is held since it was restored").
-		Detail(effect + "; to begin, make sure that the old hosts are off").Hint(hintTakeover).Since(h.At)
+	d := alerts.Add(wire.AlertHeld, "the cluster is held since it was restored").Detail(effect).Since(h.At)
+	if health.HasNewerRecord(s.State, s.Peers) {
+		d.Detail("; the repository has a newer record by now, so restore again before a takeover")
+		return
+	}
+	d.Detail("; to begin, make sure that the old hosts are off").Hint(hintTakeover)
 }

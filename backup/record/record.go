@@ -37,6 +37,8 @@ type Record struct {
 	State      json.RawMessage `json:"state"`      // as in a raft snapshot
 	Settings   json.RawMessage `json:"settings"`   // as in an export
 	CAs        string          `json:"cas"`        // the CAs' certificates, as PEM
+	// Omitted says which files could not be saved, and why.
+	Omitted []string `json:"omitted,omitempty"`
 
 	// The writer's own settings. The two texts lack the lines that hold a private key.
 

@@ -45,9 +45,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	if globalReason == "" && c.currentInput(s, fsm.Operation{}).quorumIsNew() {
 		globalReason = "the cluster has only just reached a majority"
 	}
-	if s.Hold != nil {
-		globalReason = "the cluster is held"
-	}
+	globalReason = cmp.Or(c.holdReason(s), globalReason)
 	var errs error
 	for _, id := range firingOrder(s.Plans) {
 		plan, ok := s.Plans[id]

@@ -170,5 +170,16 @@ func nextSweep(s *fsm.State, repository string) time.Time {
 
 // mayRemoveBackups reports whether retention and sweeps may work. A held cluster's backups may be another's by now.
 func (m *Coordinator) mayRemoveBackups(s *fsm.State) bool {
-	return len(s.Backups) > 0 && s.Hold == nil && m.clockProblem() == ""
+	return len(s.Backups) > 0 && m.holdReason(s) == "" && m.clockProblem() == ""
+}
+
+// holdReason returns why nothing may write to a repository by itself, or "".
+func (m *Coordinator) holdReason(s *fsm.State) string {
+	switch {
+	case s.Hold != nil:
+		return "the cluster is held"
+	case health.MayBeSuperseded(s, m.cluster.Peers()):
+		return "a restored cluster may have taken over"
+	}
+	return ""
 }

@@ -118,7 +118,7 @@ type proposalResult struct {
 // reconcile proposes every job's next step, and returns how long to sleep if the state does not change. Nothing starts
 // while the clock is wrong.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, clockWrong bool) time.Duration {
-	if s.JobsWait() != "" {
+	if s.JobsWait() != "" || health.MayBeSuperseded(s, l.Cluster.Peers()) {
 		return maxSleep
 	}
 	attempts := l.scheduler.observe(s, now)

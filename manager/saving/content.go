@@ -40,7 +40,7 @@ func (s *Saver) versionOf(state *fsm.State, ca *security.CA) version {
 	c := s.cfg.Settings()
 	ini, _ := s.nodeINI(c) // content reports the error
 	v := version{settings: settingsVersion{
-		config: c, digests: s.cfg.SharedDigests(), nodeINI: ini, ca: ca, event: s.saved.settings.event,
+		config: c, digests: s.cfg.SharedDigests(), nodeINI: ini, ca: ca, event: s.tried.settings.event,
 		generation: state.Generation.Number,
 	}}
 	for _, e := range slices.Backward(state.History) {
@@ -79,12 +79,12 @@ func (s *Saver) content(state *fsm.State, certificates string) (r record.Record,
 	if r.State, err = state.Marshal(); err != nil {
 		return r, err
 	}
-	if r.Settings, err = transfer.Pack(c); err != nil {
+	if r.Settings, r.Omitted, err = transfer.Pack(c); err != nil {
 		return r, err
 	}
 	ini, err := s.nodeINI(c)
 	if err != nil {
-		return r, fmt.Errorf("node.config_template: %w", err)
+		r.Omitted = append(r.Omitted, fmt.Sprint("node.config_template: ", err))
 	}
 	r.NodeINI = transfer.WithoutKeys(ini)
 	settings, err := textfile.Read(c.File())

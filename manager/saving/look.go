@@ -11,6 +11,7 @@ import (
 	"roundtable/backup/record"
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/panics"
@@ -20,6 +21,7 @@ import (
 const (
 	lookInterval       = 5 * time.Minute
 	failedLookInterval = 30 * time.Second
+	heldLookInterval   = 10 * time.Second // a takeover depends on it
 	lookTimeout        = 15 * time.Second
 	// actionLookAge is the age up to which a look allows an action to be signed.
 	actionLookAge = 5 * time.Second
@@ -50,6 +52,27 @@ func (l look) isCurrent(now time.Time, maxAge time.Duration) bool {
 	return now.Sub(l.started) < maxAge
 }
 
+func (l look) hasAnswer(repository string) bool {
+	_, ok := l.found[repository]
+	return ok
+}
+
+// summary returns what a member reports of a look that has found no later generation. hold may be nil.
+func (l look) summary(hold *fsm.Hold) health.Look {
+	if !canLook(l.settings) {
+		return health.LookNone
+	}
+	if hold != nil && hold.NewestIn != "" {
+		if restored, _ := record.ParseName(hold.Record); l.found[hold.NewestIn].Number > restored.Number {
+			return health.LookOutdated
+		}
+	}
+	return health.LookDone
+}
+
+// canLook reports whether a member may find records. Without TLS there is no key, and so no record.
+func canLook(c *config.Config) bool { return !c.Plain() && len(c.Backup.Writable()) > 0 }
+
 // look asks all repositories, unless the last answer is younger than maxAge.
 func (s *Saver) look(ctx context.Context, maxAge time.Duration) look {
 	s.looking.Lock()
@@ -64,7 +87,7 @@ func (s *Saver) look(ctx context.Context, maxAge time.Duration) look {
 	if sameQuestion && last.isCurrent(next.started, maxAge) {
 		return last
 	}
-	if !next.settings.Plain() { // without TLS there is no key, and so no record
+	if canLook(next.settings) {
 		next.err = s.ask(ctx, &next)
 	}
 	next.ended = s.cfg.Now()

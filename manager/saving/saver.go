@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	"roundtable/internal/memo"
 	"roundtable/internal/notify"
 	"roundtable/internal/security"
+	"roundtable/jobs/action"
 )
 
 // Cluster is the replicated state.
@@ -67,14 +70,27 @@ type Saver struct {
 
 	// Only Run uses the rest.
 
-	saved    version   // what this member's last record has
-	savedAt  time.Time // when it began that record
+	saved    map[string]savedRecord // by repository
+	tried    version                // at the last attempt
 	failures int
 	retryAt  time.Time
 }
 
+// savedRecord is this member's last record in a repository.
+type savedRecord struct {
+	version
+	began time.Time
+}
+
 // New returns a Saver. It starts nothing.
-func New(c Config) *Saver { return &Saver{cfg: c, self: c.Settings().Manager.ID} }
+func New(c Config) *Saver {
+	settings := c.Settings()
+	s := &Saver{cfg: c, self: settings.Manager.ID, saved: map[string]savedRecord{}}
+	if canLook(settings) {
+		s.report.Store(health.Record{Look: health.LookPending})
+	}
+	return s
+}
 
 // Report returns this member's part of its health report. It never blocks.
 func (s *Saver) Report() health.Record { return s.report.Load() }
@@ -104,29 +120,40 @@ func (s *Saver) step(ctx context.Context) {
 	if state.Members[s.self].Incarnation != s.cfg.Incarnation { // the state may be from long before this start
 		return
 	}
-	seen := s.look(ctx, lookInterval)
+	interval := lookInterval
+	if state.Hold != nil && state.Hold.NewestIn != "" {
+		interval = heldLookInterval
+	}
+	seen := s.look(ctx, interval)
 	if seen.later > state.Generation.Number {
 		s.stepBack(ctx, state, seen.later)
 		return
 	}
 	ca, err := s.currentCA()
-	canSave := !errors.Is(err, security.ErrNoCA) && len(s.cfg.Settings().Backup.Writable()) > 0
-	if !canSave || state.Hold != nil || s.anotherSaves(state) {
-		s.saved = version{}
+	report := s.report.Load()
+	report.Look = seen.summary(state.Hold)
+	report.Saved = max(report.Saved, seen.saved)
+	report.CanSave = !errors.Is(err, security.ErrNoCA) && canLook(s.cfg.Settings())
+	if !report.CanSave || state.Hold != nil || s.anotherSaves(state) {
+		clear(s.saved)
 		s.failures = 0
-		s.report.Store(health.Record{CanSave: canSave, Saved: seen.saved})
+		s.report.Store(health.Record{CanSave: report.CanSave, Saved: report.Saved, Look: report.Look})
 		return
 	}
-	now := s.cfg.Now()
+	s.report.Store(report)
+	began := s.cfg.Now()
 	current := s.versionOf(state, ca)
-	if !s.isDue(current, now) {
+	due := s.dueRepositories(current, began)
+	if len(due) == 0 {
 		return
 	}
-	if err == nil {
-		err = s.save(ctx, ca)
+	s.tried = current
+	var result outcome
+	if result.err = err; err == nil {
+		result = s.save(ctx, ca, due)
 	}
 	if ctx.Err() == nil {
-		s.noteResult(current, now, seen, err)
+		s.noteOutcome(result, savedRecord{current, began})
 	}
 }
 
@@ -136,6 +163,7 @@ func (s *Saver) stepBack(ctx context.Context, state *fsm.State, later int64) {
 	if state.Hold == nil {
 		report.Problem = "another cluster has taken over; stop this one, or else finalize it and run: roundtable takeover"
 		report.Since = later
+		report.Look = health.LookSuperseded
 	}
 	s.report.Store(report)
 	if state.Hold != nil && state.Hold.Later >= later {
@@ -183,74 +211,106 @@ func (s *Saver) anotherSaves(state *fsm.State) bool {
 	return false
 }
 
-func (s *Saver) isDue(current version, now time.Time) bool {
-	age := now.Sub(s.savedAt)
-	switch {
-	case s.failures > 0:
-		return !now.Before(s.retryAt) || current.settings != s.saved.settings
-	case current.settings != s.saved.settings:
-		return true
-	case current.paid != s.saved.paid:
-		return age >= paymentInterval
+// dueRepositories returns those that need a record. One that fails causes no further records in the others.
+func (s *Saver) dueRepositories(current version, now time.Time) []string {
+	if s.failures > 0 && now.Before(s.retryAt) && current.settings == s.tried.settings {
+		return nil
 	}
-	return age >= maxRecordAge
-}
-
-func (s *Saver) noteResult(tried version, began time.Time, seen look, err error) {
-	s.saved = tried
-	if err == nil {
-		s.savedAt = began
-		s.failures = 0
-		s.report.Store(health.Record{CanSave: true, Saved: began.UnixMilli()})
-		return
-	}
-	before := s.report.Load()
-	if s.failures == 0 {
-		s.cfg.Log.Warn("the cluster's record was not saved", logkey.Err, err)
-		before.Since = began.UnixMilli()
-	}
-	s.retryAt = s.cfg.Now().Add(backoff.Delay(firstRetryDelay, maxRetryDelay, s.failures))
-	s.failures++
-	s.report.Store(health.Record{
-		CanSave: true, Saved: max(before.Saved, seen.saved), Problem: err.Error(), Since: before.Since,
+	return slices.DeleteFunc(s.cfg.Settings().Backup.Writable(), func(repository string) bool {
+		last := s.saved[repository]
+		maxAge := maxRecordAge
+		if current.paid != last.paid {
+			maxAge = paymentInterval
+		}
+		return current.settings == last.settings && now.Sub(last.began) < maxAge
 	})
 }
 
-// save adds a record to every repository. It reads the state only after the records' numbers, so that a higher number
-// never has an older state.
-func (s *Saver) save(ctx context.Context, ca *security.CA) error {
-	seen := s.look(ctx, 0)
-	bounded, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	if err := s.cfg.Cluster.Barrier(bounded); err != nil {
-		return err
+// outcome is the result of one attempt to save.
+type outcome struct {
+	stored  []string // the repositories that need no retry
+	omitted error    // what the record lacks
+	err     error
+}
+
+func (s *Saver) noteOutcome(o outcome, r savedRecord) {
+	report := s.report.Load()
+	for _, repository := range o.stored {
+		s.saved[repository] = r
+		report.Saved = r.began.UnixMilli()
 	}
-	state, _ := s.cfg.Cluster.View()
-	if state.Hold != nil || seen.query.Generation != state.Generation.Number || seen.later > state.Generation.Number {
-		return errors.New("the cluster's generation has just changed")
+	if o.err == nil {
+		s.failures = 0
+	} else {
+		s.retryAt = s.cfg.Now().Add(backoff.Delay(firstRetryDelay, maxRetryDelay, s.failures))
+		s.failures++
+	}
+	switch problem := errors.Join(o.err, o.omitted); {
+	case problem == nil:
+		report.Problem = ""
+		report.Since = 0
+	case report.Problem == "":
+		s.cfg.Log.Warn("the cluster's record was not saved completely", logkey.Err, problem)
+		report.Since = r.began.UnixMilli()
+		fallthrough
+	default:
+		report.Problem = strings.ReplaceAll(problem.Error(), "\n", "; ")
+	}
+	s.report.Store(report)
+}
+
+// save adds a record to some repositories. It reads the state only after the records' numbers, so that a higher number
+// never has an older state.
+func (s *Saver) save(ctx context.Context, ca *security.CA, repositories []string) (o outcome) {
+	seen := s.look(ctx, 0)
+	answering := slices.DeleteFunc(repositories, func(name string) bool { return !seen.hasAnswer(name) })
+	if len(answering) == 0 {
+		return outcome{err: seen.err}
+	}
+	state, err := s.stateAfter(ctx, seen)
+	if err != nil {
+		return outcome{err: err}
 	}
 	content, err := s.content(state, seen.query.CAs)
 	if err != nil {
-		return errors.Join(seen.err, err)
+		return outcome{err: err}
 	}
-	errs := []error{seen.err}
-	var stored []string
-	for repository, found := range seen.found {
+	if len(content.Omitted) > 0 {
+		o.omitted = errors.New("the record lacks a file: " + content.Omitted[0])
+	}
+	o.err = seen.err
+	for _, repository := range answering {
 		content.Repository = repository
 		name := record.Name{
-			Origin: seen.query.Origin, Generation: seen.query.Generation, Number: found.Number + 1,
+			Origin: seen.query.Origin, Generation: seen.query.Generation, Number: seen.found[repository].Number + 1,
 			Key: record.KeyID(&ca.PrivateKey().PublicKey),
 		}
 		if err := s.put(ctx, content, name, ca); err != nil {
-			errs = append(errs, fmt.Errorf("repository %s: %w", repository, err))
+			o.err = errors.Join(o.err, fmt.Errorf("repository %s: %w", repository, err))
 		} else {
-			stored = append(stored, repository)
+			o.stored = append(o.stored, repository)
 		}
 	}
-	if len(stored) > 0 && state.Generation.Unsaved != nil {
-		errs = append(errs, s.confirmGeneration(ctx, state.Generation.Number, stored))
+	if len(o.stored) > 0 && state.Generation.Unsaved != nil {
+		if err := s.confirmGeneration(ctx, state.Generation.Number, o.stored); err != nil {
+			return outcome{err: err}
+		}
 	}
-	return errors.Join(errs...)
+	return o
+}
+
+// stateAfter returns a state that is newer than a look, if the cluster may still save it.
+func (s *Saver) stateAfter(ctx context.Context, seen look) (*fsm.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	if err := s.cfg.Cluster.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	state, _ := s.cfg.Cluster.View()
+	if state.Hold != nil || seen.query.Generation != state.Generation.Number || seen.later > state.Generation.Number {
+		return nil, errors.New("the cluster's generation has just changed")
+	}
+	return state, nil
 }
 
 func (s *Saver) put(ctx context.Context, content record.Record, name record.Name, ca *security.CA) error {
@@ -270,7 +330,7 @@ func (s *Saver) put(ctx context.Context, content record.Record, name record.Name
 // confirmGeneration lets the jobs run after a takeover. Another cluster may still sign an action on the strength of a
 // look from before the generation's first record, so it waits until that is too old.
 func (s *Saver) confirmGeneration(ctx context.Context, number int64, repositories []string) error {
-	if err := clock.Sleep(ctx, 2*actionLookAge); err != nil {
+	if err := clock.Sleep(ctx, lookTimeout+actionLookAge+action.MaxSigningDelay); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)

@@ -33,12 +33,15 @@ type world struct {
 	peers map[string]health.Peer
 	away  bool
 	puts  int
+
+	home string
 }
 
-func newWorld(t *testing.T) *world {
+// newWorld takes more lines for config.toml. A repository named dead never answers.
+func newWorld(t *testing.T, lines ...string) *world {
 	t.Helper()
 	home := t.TempDir()
-	w := &world{t: t, state: fsm.New()}
+	w := &world{t: t, state: fsm.New(), home: home}
 	w.state.Cluster.Producers = []string{"bp"}
 	w.state.Members = map[string]fsm.Member{"m1": {EntryVersion: 13}, "m2": {Incarnation: "i", EntryVersion: 13}}
 	var err error
@@ -46,7 +49,8 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	file := filepath.Join(home, "config.toml")
-	kit.WriteFile(t, file, "[manager]\nid = \"m2\"\n[backup.repositories.main]\nurl = \"file:///mnt/backups\"\n")
+	kit.WriteFile(t, file, "[manager]\nid = \"m2\"\n[backup.repositories.main]\nurl = \"file:///mnt/backups\"\n"+
+		strings.Join(lines, "\n"))
 	c, err := config.Load(file, nil, nil)
 	if c == nil { // it has no node, which the saver does not need
 		t.Fatal(err)
@@ -88,10 +92,10 @@ func (w *world) Propose(_ context.Context, c fsm.Command, _ string) (uint64, err
 	return result.Index, result.Err
 }
 
-func (w *world) FindRecords(ctx context.Context, _ string, q record.Query) (record.Found, error) {
+func (w *world) FindRecords(ctx context.Context, repository string, q record.Query) (record.Found, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.away {
+	if w.away || repository == "dead" {
 		return record.Found{}, errors.New("it is away")
 	}
 	return record.Find(ctx, &w.store, q)
@@ -228,6 +232,53 @@ func TestJobsWaitUntilATakeoverIsSaved(t *testing.T) {
 		w.wantRecords(maxRetryDelay+time.Minute, 1)
 		if s, _ := w.View(); s.JobsWait() != "" {
 			t.Errorf("jobs still wait: %s", s.JobsWait())
+		}
+	})
+}
+
+func TestADeadRepositoryCausesNoRecordsInAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "[backup.repositories.dead]", `url = "file:///mnt/dead"`)
+		w.wantRecords(time.Hour, 1)
+		if r := w.saver.Report(); !strings.Contains(r.Problem, "repository dead") || r.Saved == 0 {
+			t.Errorf("got the report %+v, want a record and a problem", r)
+		}
+	})
+}
+
+func TestAnUnusableFileDoesNotStopTheRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		kit.WriteFile(t, filepath.Join(w.home, "jobs.d", "copy.key"), kit.ReadFile(t, security.InHome(w.home).CAKey))
+		kit.WriteFile(t, filepath.Join(w.home, "jobs.d", "broken.toml"), "every =")
+		w.wantRecords(time.Hour, 1)
+		name := record.Name{Origin: "ab", Number: 1, Key: record.KeyID(&w.ca.PrivateKey().PublicKey)}
+		r, err := record.Read(t.Context(), &w.store, name, w.ca.PrivateKey())
+		if err != nil || strings.Contains(string(r.Settings), "copy.key") || !strings.Contains(string(r.Settings), "broken.toml") {
+			t.Errorf("got %s, %v, want the job's file without the CA key", r.Settings, err)
+		}
+		if got := w.saver.Report().Problem; !strings.Contains(got, "lacks a file") || len(r.Omitted) != 2 {
+			t.Errorf("got the problem %q and the omissions %q", got, r.Omitted)
+		}
+	})
+}
+
+func TestWorkWaitsForTheFirstLook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		waits := func(other health.Look) bool {
+			s, _ := w.View()
+			return health.MayBeSuperseded(s, map[string]health.Peer{
+				"m1": {Alive: true, Report: health.Report{Record: health.Record{Look: other}}},
+				"m2": {Alive: true, Report: health.Report{Record: w.saver.Report()}},
+			})
+		}
+		if !waits(health.LookPending) || waits(health.LookDone) {
+			t.Error("want a wait after a start of all members, and none after that of one")
+		}
+		w.wantRecords(2*tick, 1)
+		if waits(health.LookPending) || !waits(health.LookSuperseded) {
+			t.Error("want no wait after a look, unless it has found another cluster")
 		}
 	})
 }

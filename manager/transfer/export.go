@@ -20,7 +20,7 @@ import (
 // features, so that copying in the wrong direction turns nothing off. If groups of settings are named, it exports only
 // those.
 func Export(c *config.Config, groups ...string) ([]byte, error) {
-	b, err := collect(c, groups)
+	b, err := collect(c, groups, func(problem error) error { return problem })
 	if err != nil {
 		return nil, err
 	}
@@ -34,8 +34,9 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 	return b.seal(c)
 }
 
-// collect reads the named groups of shared settings, or all of them.
-func collect(c *config.Config, groups []string) (*bundle, error) {
+// collect reads the named groups of shared settings, or all of them. It leaves out an unusable file if onProblem
+// returns nil for it.
+func collect(c *config.Config, groups []string, onProblem func(error) error) (*bundle, error) {
 	text, err := textfile.Read(c.File())
 	if err != nil {
 		return nil, err
@@ -44,7 +45,7 @@ func collect(c *config.Config, groups []string) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := exporter{config: c, hostKeys: readHostKeys(c)}
+	e := exporter{config: c, hostKeys: readHostKeys(c), onProblem: onProblem}
 	b := &bundle{Member: c.Manager.ID, Repositories: c.Backup.Writable(), Partial: len(groups) > 0}
 	if slices.Contains(groups, sharedconf.Repositories.Group()) { // a repository is useless without its credentials
 		groups = append(slices.Clone(groups), sharedconf.Credentials.Group())
@@ -58,7 +59,10 @@ func collect(c *config.Config, groups []string) (*bundle, error) {
 		}
 		s := setting{Key: f.Key, Value: literal(written[f.Key])}
 		if err := e.addFiles(&s, f); err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Key, err)
+			if err := onProblem(fmt.Errorf("%s: %w", f.Key, err)); err != nil {
+				return nil, err
+			}
+			s = setting{Key: s.Key, Value: s.Value}
 		}
 		b.Settings = append(b.Settings, s)
 	}
@@ -71,9 +75,10 @@ func collect(c *config.Config, groups []string) (*bundle, error) {
 }
 
 type exporter struct {
-	config   *config.Config
-	hostKeys hostKeys
-	size     int64 // total bytes so far
+	config    *config.Config
+	hostKeys  hostKeys
+	size      int64 // total bytes so far
+	onProblem func(error) error
 }
 
 // addFiles adds the files that a setting refers to. A secret stored outside the home is exported under a path inside
@@ -111,17 +116,20 @@ func importedName(key string) string { return filepath.Join("imported", key) }
 
 func (e *exporter) jobFiles() ([]file, error) {
 	paths, err := sharedJobFiles(e.config)
-	if err != nil {
+	if err != nil && e.onProblem(err) != nil {
 		return nil, err
 	}
-	files := make([]file, len(paths))
-	for i, path := range paths {
+	var files []file
+	for _, path := range paths {
+		var f file
 		if name, inFolder := fsutil.Inside(e.config.Jobs.Dir, path); inFolder {
-			files[i], err = e.read(path, name)
+			f, err = e.read(path, name)
 		} else {
-			files[i], err = e.readIfInHome(path)
+			f, err = e.readIfInHome(path)
 		}
-		if err != nil {
+		if err == nil {
+			files = append(files, f)
+		} else if e.onProblem(err) != nil {
 			return nil, err
 		}
 	}
@@ -145,11 +153,11 @@ func (e *exporter) read(path, name string) (file, error) {
 	if !info.Mode().IsRegular() {
 		return file{}, fmt.Errorf("%s is not a regular file", path)
 	}
-	e.size += info.Size()
-	if e.size > maxContent {
+	if e.size+info.Size() > maxContent {
 		return file{}, hint.With(fmt.Errorf("with %s, the files exceed %d MiB", path, maxContent>>20),
 			"install large programs outside the home, on each host")
 	}
+	e.size += info.Size()
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return file{}, hint.With(err, "the home's owner must be able to read it; install it with: roundtable home put")

@@ -14,13 +14,11 @@ import (
 )
 
 // sharedJobFiles returns the files that another member needs to run a home's jobs: the jobs folder's contents, and keys
-// stored elsewhere. It omits hidden files, job output, and files named only by jobs pinned to this member.
+// stored elsewhere. It omits hidden files, job output, and files named only by jobs pinned to this member. If a job's file
+// is refused, it returns the error with the paths that it can tell.
 func sharedJobFiles(c *config.Config) (paths []string, err error) {
 	dir := c.Jobs.Dir
 	jobs, refused := spec.Read(dir)
-	if len(refused) > 0 {
-		return nil, refused[0]
-	}
 	var local, needed []string
 	for _, job := range jobs {
 		var keys []string
@@ -58,6 +56,9 @@ func sharedJobFiles(c *config.Config) (paths []string, err error) {
 	})
 	paths = append(paths, filesInside(dir, needed)...) // the walk enters no linked or hidden folder
 	slices.Sort(paths)
+	if len(refused) > 0 {
+		err = refused[0]
+	}
 	return slices.Compact(paths), err
 }
 

@@ -13,20 +13,26 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/hint"
 )
 
 // A cluster's record has the content of an export, under another seal.
 
 // Pack returns all of a home's shared settings with their files, also those in manager.own_settings. It is not
-// encrypted.
-func Pack(c *config.Config) (json.RawMessage, error) {
+// encrypted. One unusable file must not keep the rest from being saved, so it is only named in omitted.
+func Pack(c *config.Config) (packed json.RawMessage, omitted []string, err error) {
 	all := *c
 	all.Manager.OwnSettings = nil
-	b, err := collect(&all, nil)
+	b, err := collect(&all, nil, func(problem error) error {
+		text, _ := hint.Split(problem)
+		omitted = append(omitted, text)
+		return nil
+	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return marshal(b)
+	packed, err = marshal(b)
+	return packed, omitted, err
 }
 
 var keyLinePattern = regexp.MustCompile(`PVT_(K1|R1|WA|BLS)_|5[HJK]\w{49}\b|PRIVATE KEY-----`)
@@ -34,7 +40,7 @@ var keyLinePattern = regexp.MustCompile(`PVT_(K1|R1|WA|BLS)_|5[HJK]\w{49}\b|PRIV
 // WithoutKeys returns a text without the lines that hold a private key.
 func WithoutKeys(text string) string {
 	var kept strings.Builder
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(pemKeyPattern.ReplaceAllString(text, "PRIVATE KEY-----")) {
 		if !keyLinePattern.MatchString(line) {
 			kept.WriteString(line)
 		}

@@ -176,6 +176,13 @@ func (b *sandbox) rehearse(chat *chat) {
 			t.Errorf("%q: got %v and %q, want a refusal", change, err, out)
 		}
 	}
+	b.on(b.Members[0], "token", "create", "later", "--role", "read")
+	h.await("the sight of a newer record", func(o wire.Overview) bool {
+		return slices.ContainsFunc(o.Alarms, func(text string) bool { return strings.Contains(text, "a newer record") })
+	})
+	if out, err := b.Command("takeover", "--yes", "--home", h.home); err == nil || !strings.Contains(out, "a newer record") {
+		t.Fatalf("a takeover with an outdated record: got %v and %q", err, out)
+	}
 	box.AwaitSlot(drill.SlotNow() + 3*12)
 	stop()
 

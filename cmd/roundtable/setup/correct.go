@@ -121,6 +121,9 @@ func (opts Options) foundingIdentity() string {
 	if opts.Join != "" {
 		return ""
 	}
+	if opts.restores() {
+		return fmt.Sprint(opts.Restore.URL, " ", opts.ID, " ", opts.Restore.Record)
+	}
 	return fmt.Sprint(opts.Cluster, " ", opts.ID, " ", opts.Producers)
 }
 
@@ -138,8 +141,12 @@ func checkCorrection(opts Options, last attempt, regenerate bool) error {
 			"to change the cluster's options, run init on the host that created it; to create a cluster here, "+
 				"remove this member there, stop the service, and empty "+hint.Quote(opts.Home))
 	}
+	fixed := "--cluster, --id and --producers"
+	if last.Restores {
+		fixed = "--restore, --id and --record"
+	}
 	return exit.New(exit.Failed,
-		"other members have joined this one, so --cluster, --id and --producers cannot change: nothing was changed",
+		"other members have joined this one, so "+fixed+" cannot change: nothing was changed",
 		"remove the others with roundtable members remove ID, run this command again, and invite them again")
 }
 

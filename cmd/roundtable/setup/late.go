@@ -104,6 +104,7 @@ func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 			"run systemctl start "+instance.Of(l.opts.Home).Service()+", then this command again")
 	case len(o.Members) > 1 || o.Members[0].ID != o.Member:
 		return l.optionsChangedError(", and is no longer the only member")
+	case o.Hold != nil && o.Hold.Record != "": // its leases were those of the lost cluster
 	case o.Lease.Epoch > 0:
 		return l.optionsChangedError(", and has taken over production")
 	}

@@ -74,12 +74,13 @@ func (opts *Options) checkRestore() error {
 // lostCluster is an opened record.
 type lostCluster struct {
 	record.Record
-	name   record.Name
-	state  *fsm.State
-	stored []string // the IDs of the repository's backups
-	url    string
-	caKey  []byte
-	env    []byte // nil if no credentials were given
+	name    record.Name
+	isNamed bool
+	state   *fsm.State
+	stored  []string // the IDs of the repository's backups
+	url     string
+	caKey   []byte
+	env     []byte // nil if no credentials were given
 }
 
 // readRecord opens the record that the options name, and fills in what it says about the cluster.
@@ -104,7 +105,7 @@ func (opts *Options) readRecord(ctx context.Context, host Host) error {
 }
 
 func openRecord(ctx context.Context, r RestoreOptions) (lost *lostCluster, err error) {
-	lost = &lostCluster{url: r.URL}
+	lost = &lostCluster{url: r.URL, isNamed: r.Record != ""}
 	if lost.caKey, err = readText(r.CAKey, "--ca-key"); err != nil {
 		return nil, err
 	}
@@ -165,7 +166,7 @@ func (lost *lostCluster) prepareFounder(home string, members []string, now time.
 	}
 	state, err := lost.state.Restored(fsm.Restoration{
 		Members: members, At: now.UnixMilli(), Record: lost.name.String(), Saved: lost.Saved, Origin: lost.name.Origin,
-		Repository: lost.Repository, Stored: lost.stored,
+		Repository: lost.Repository, Stored: lost.stored, Named: lost.isNamed,
 	})
 	if err != nil {
 		return err
@@ -219,6 +220,9 @@ func (m homeSpec) restoreSettings(host Host) ([]byte, error) {
 	}
 	for _, line := range slices.Concat(plan.Warnings, plan.Notes) {
 		host.printf("Note: %s", line)
+	}
+	for _, line := range lost.Omitted {
+		host.printf("Warning: the record lacks a file: %s", line)
 	}
 	reference := filepath.Join(m.home, restoredConfigFile)
 	host.printf("The shared settings and jobs are restored. For the other settings of %s, see %s.", lost.Member, reference)
