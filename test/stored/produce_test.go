@@ -68,6 +68,7 @@ func TestEveryReleaseProduces(t *testing.T) {
 		}
 		r.runPlan(t, "weekly")
 		r.runPlan(t, "snapshots")
+		r.awaitRecord(t)
 
 		r.awaitProduction(t, len(r.signatures(t)))
 		if doubles := drill.Doubles(r.signatures(t)); len(doubles) > 0 {
