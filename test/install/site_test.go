@@ -93,7 +93,7 @@ func (s *site) beginChain(nodeos string) {
 	for _, variable := range s.proxyVariables {
 		s.mount = append(s.mount, "--env", variable)
 	}
-	permissions := []simPermission{s.permission("1.", s.switchKey), s.permission("4.", s.jobKey)}
+	permissions := []simPermission{s.permission(0, s.switchKey), s.permission(1, s.jobKey)}
 	s.chain = beginWith(s.t, s.docker, "", "example", newKey(s.t), chainOptions{
 		system: oldestDebian, binary: nodeos, old: "bp3.example.org",
 		ini:      "sim-savanna = true\nsim-finalizers = " + policyFile + "\n",
@@ -115,14 +115,15 @@ func newFinalizerKey(t *testing.T) finalizer.KeyPair {
 	return key
 }
 
-// permission returns what the cleos commands in a step of the checklist would create.
-func (s *site) permission(step string, key *k1.PrivateKey) simPermission {
-	block := read(s.t, "install.md", "## Production checklist").take(step, 0)
-	m := regexp.MustCompile(`account permission mybp (\w+) .*\n.* action permission mybp (\w+) (\w+) (\w+)`).
-		FindStringSubmatch(block)
-	if m == nil || m[1] != m[4] {
-		s.t.Fatalf("got these commands, want a permission and its link:\n%s", block)
+// permission returns one of the two that the cleos commands of the checklist would create.
+func (s *site) permission(number int, key *k1.PrivateKey) simPermission {
+	block := read(s.t, "install.md", "## Production checklist").take("1.", 0)
+	all := regexp.MustCompile(`account permission mybp (\w+) .*\n.* action permission mybp (\w+) (\w+) (\w+)`).
+		FindAllStringSubmatch(block, -1)
+	if len(all) != 2 || all[number][1] != all[number][4] {
+		s.t.Fatalf("got these commands, want two permissions and their links:\n%s", block)
 	}
+	m := all[number]
 	return simPermission{m[1], key.Public().String(), []string{m[2] + "::" + m[3]}}
 }
 
