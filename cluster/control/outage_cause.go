@@ -94,7 +94,7 @@ func ReadNotes(s *fsm.State, peers map[string]health.Peer, now time.Time) (notes
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
 		notes.addVacancy(s, l, chain.SlotAt(granted[l.Epoch].At), released[l.Epoch], granted[l.Epoch+1], slotAt(now))
 	}
-	if s.Yielded != nil {
+	if s.Yielded != nil && !s.Lease.Fenced() { // a restored cluster waits for its operator, not for another node
 		notes.add(fsm.OutageYielded, s.Yielded.From, noEnd, "")
 	}
 	for _, id := range s.MemberIDs() {
