@@ -40,6 +40,7 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 	if body.Member != "" {
 		c = fsm.SetMember{ID: body.Member, Maintenance: body.On, Until: until}
 	}
+	startsNode := !*body.On && s.source.snapshot().StoppedForMaintenance(body.Member)
 	index, err := r.propose(body, c)
 	state := s.state() // a repeated request reports the original end time
 	until = state.Cluster.MaintenanceUntil
@@ -49,6 +50,9 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 	set := wire.MaintenanceSet{Index: index, On: *body.On, Member: body.Member, Until: wire.FormatMillis(until)}
 	if *body.On && body.Member != "" {
 		set.Warning = stopWarning(s.source.snapshot(), body.Member)
+	}
+	if startsNode {
+		set.Warning = "the node of " + body.Member + " was stopped, and starts now"
 	}
 	return Response{Body: set}, err
 }

@@ -97,6 +97,9 @@ func (s *Snapshot) checkHold(alerts *Alerts) {
 		return
 	}
 	d := alerts.Add(wire.AlertHeld, "the cluster is held since it was restored").Detail(effect).Since(h.At)
+	if !s.NoProducer() && s.judge().Verdict == wire.VerdictOut { // so that it stands before the missed slots
+		d.Severity(wire.Critical)
+	}
 	if health.HasNewerRecord(s.State, s.Peers) {
 		d.Detail("; the repository has a newer record by now, so restore again before a takeover")
 		return

@@ -101,6 +101,12 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 	}
 }
 
+// StoppedForMaintenance reports whether the end of a member's maintenance would start its node.
+func (s *Snapshot) StoppedForMaintenance(id string) bool {
+	p := s.Peers[id]
+	return s.State.Members[id].Maintenance && p.Alive && p.Report.Node == "stopped"
+}
+
 // checkMaintenance reports settings that an operator may forget to undo. Maintenance of the whole cluster disables
 // failover, so it has no grace period.
 func (s *Snapshot) checkMaintenance(alerts *Alerts) {
@@ -113,10 +119,15 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		m := s.State.Members[id]
 		if m.Maintenance {
-			alerts.Add(wire.AlertMaintenance, "member %s is in maintenance", id).
-				optionalDetail(" until ", timeText(m.Until)).Detail(handoffOnly).Member(id).
-				SinceAbout(s.maintenanceSince("member.set", id)).Planned(m.Until != 0).
-				Hint("roundtable maintenance off --member %s", id)
+			d := alerts.Add(wire.AlertMaintenance, "member %s is in maintenance", id).
+				optionalDetail(" until ", timeText(m.Until)).Member(id).
+				SinceAbout(s.maintenanceSince("member.set", id)).Planned(m.Until != 0)
+			if s.StoppedForMaintenance(id) {
+				d.Detail(": its node is stopped, and somebody may be working on its data").Hint("").
+					Detail("; when that is done, run: roundtable node start %s", id)
+			} else {
+				d.Detail(handoffOnly).Hint("roundtable maintenance off --member %s", id)
+			}
 		}
 		if m.Paused {
 			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).

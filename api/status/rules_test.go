@@ -504,6 +504,14 @@ func TestSettingAlerts(t *testing.T) {
 			f.unfit("is in maintenance", "b")
 			f.want("info maintenance: member b is in maintenance")
 		},
+		"node stopped for maintenance": func(f *fixture) {
+			f.apply(fsm.SetMember{ID: "b", Maintenance: new(true)})
+			f.unfit("is in maintenance", "b")
+			f.report(func(r *health.Report) { r.Node = "stopped" }, "b")
+			if a := f.alert(wire.AlertMaintenance, "b"); !strings.Contains(a.Text, "roundtable node start b") || a.Hint != "" {
+				f.Errorf("got %q and the hint %q, want only the advice to start the node after the work", a.Text, a.Hint)
+			}
+		},
 		"certificate": func(f *fixture) {
 			const prefix = " certificate_ends: the certificate of member a"
 			f.CertificateEnds = now.Add(60 * day)

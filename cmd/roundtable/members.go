@@ -85,11 +85,15 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 				if o, err := overview(); err == nil && o.NoProducer {
 					flags += " --no-producer"
 				}
+				restoreFlags := ""
+				if o, err := overview(); err == nil && o.Hold != nil && o.Hold.Record != "" {
+					restoreFlags = " --restore URL --env-file FILE --ca-key FILE --key-file FILE"
+				}
 				if name := instance.Of(localHome(cl)); name != instance.Default {
 					w.Raw("    ", "roundtable instance add "+name.String())
 					flags += " --instance " + name.String()
 				}
-				w.Raw("    ", "roundtable init --start"+flags)
+				w.Raw("    ", "roundtable init --start"+flags+restoreFlags)
 				w.Line("")
 				w.Line("If this chain's nodeos already runs there, use attach instead. It keeps the node's data:")
 				w.Line("")

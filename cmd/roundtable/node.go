@@ -10,8 +10,10 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/exit"
 	"roundtable/cmd/roundtable/term"
+	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/node/update"
+	"roundtable/node/versions"
 )
 
 func nodeCommand() *cobra.Command {
@@ -98,7 +100,7 @@ host that has a node, then run "roundtable upgrade TAG" once. FILE may be - for 
 	}, func(cmd *cobra.Command, args []string, con *console) error {
 		open, err := prepareInput(con, homeOf(cmd), args[0])
 		if err != nil {
-			return err
+			return exit.Usagef("give the path of a package that is on this host", "%s: %v", args[0], err)
 		}
 		c, err := loadConfigAsOwner(homeOf(cmd))
 		if err != nil {
@@ -113,6 +115,10 @@ host that has a node, then run "roundtable upgrade TAG" once. FILE may be - for 
 		}
 		defer file.Close()
 		staged, err := update.StageFile(cmd.Context(), c, file, args[0], tag)
+		if errors.Is(err, versions.ErrArchive) {
+			message, _ := hint.Split(err)
+			return exit.New(exit.Failed, args[0]+": "+message, "give a complete .deb, tar archive or binary of nodeos")
+		}
 		if err != nil {
 			return err
 		}

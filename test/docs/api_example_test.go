@@ -12,12 +12,12 @@ import (
 )
 
 const examplesHead = `
-The examples use this shell function. Replace the IDs with your own.
+The examples use this shell function. Replace the IDs with your own, and the token if a request needs the admin role.
 
 ` + "```sh" + `
 api() {
-  curl -fsS --cacert ca.pem --oauth2-bearer "$(cat operate.token)" -X "$1" "https://bp1.example.org:9080$2" \
-    ${3:+-H 'Content-Type: application/json' -d "$3"}
+  curl -sS --fail-with-body --cacert ca.pem --oauth2-bearer "$(cat operate.token)" \
+    -X "$1" "https://bp1.example.org:9080$2" ${3:+-H 'Content-Type: application/json' -d "$3"}
 }
 ` + "```\n"
 

@@ -61,7 +61,7 @@ func stage(home, name string, open Input) (f stagedFile, err error) {
 	defer source.Close()
 	path := filepath.Join(home, name)
 	if _, err := os.Stat(home); err != nil {
-		return f, hint.With(err, "specify the manager's home with --home or --instance")
+		return f, hint.With(err, "run this on a member's host, or specify the manager's home with --home or --instance")
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return f, hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end the path with a slash")

@@ -104,6 +104,15 @@ func (opts *Options) readRecord(ctx context.Context, host Host) error {
 	return nil
 }
 
+// explainStore adds a hint to an error of the store. A restore has no use for the advice to create a missing bucket.
+func explainStore(err error) error {
+	if store.CodeOf(err) == store.NoBucket {
+		message, _ := hint.Split(err)
+		return hint.New(message, "check the URL, and that a folder's disk is mounted")
+	}
+	return hint.With(err, store.Hint(err))
+}
+
 func openRecord(ctx context.Context, r RestoreOptions) (lost *lostCluster, err error) {
 	lost = &lostCluster{url: r.URL, isNamed: r.Record != ""}
 	if lost.caKey, err = readText(r.CAKey, "--ca-key"); err != nil {
@@ -115,12 +124,12 @@ func openRecord(ctx context.Context, r RestoreOptions) (lost *lostCluster, err e
 	}
 	bucket, err := lost.openStore(ctx, r.Env)
 	if err != nil {
-		return nil, hint.With(err, store.Hint(err))
+		return nil, explainStore(err)
 	}
 	defer func() { _ = bucket.Close() }()
 	all, err := record.List(ctx, bucket, "")
 	if err != nil {
-		return nil, hint.With(err, store.Hint(err))
+		return nil, explainStore(err)
 	}
 	keyID := record.KeyID(&key.PublicKey)
 	lost.name, err = record.Choose(all, keyID, r.Record)
