@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"roundtable/cluster/control"
@@ -37,7 +36,7 @@ func (m *manager) newSaver() *saving.Saver {
 		Now: m.clock.Now, Log: m.log.With(logkey.Part, "record"),
 		SharedDigests: func() string {
 			if summary := m.sharedSummary.Load(); summary != nil {
-				return fmt.Sprint(summary.Topics)
+				return string(summary.Topics)
 			}
 			return ""
 		},

@@ -115,7 +115,7 @@ func TestALostClusterComesBack(t *testing.T) {
 
 func signedSlots(s *fsm.State) (n int) {
 	for _, hour := range s.Round.Hours {
-		n += int(hour.Signed)
+		n += hour.Signed
 	}
 	return n
 }

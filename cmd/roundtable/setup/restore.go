@@ -58,12 +58,14 @@ func (opts *Options) checkRestore() error {
 	case !opts.restores():
 		return nil
 	case r.CAKey == nil:
-		return exit.Usagef("give your copy of the lost cluster's tls/ca.key", "--ca-key is missing: the record is sealed with it")
+		return exit.Usagef("give your copy of the lost cluster's tls/ca.key",
+			"--ca-key is missing: the record is sealed with it")
 	case describesCluster || opts.TokenDir != "" || opts.ScraperDir != "":
 		return exit.Usagef("omit them: the record has the cluster's name, accounts and tokens",
 			"--restore cannot be combined with --cluster, --producers, --demo-chain, --token-dir or --scraper-dir")
 	case opts.Witness && opts.Join == "":
-		return exit.Usagef("restore on a host with a node, and invite the witness", "a witness has no repository to restore from")
+		return exit.Usagef("restore on a host with a node, and invite the witness",
+			"a witness has no repository to restore from")
 	}
 	if opts.Join == "" && opts.Dir == "" {
 		opts.ID = cmp.Or(opts.ID, "m1")
@@ -187,7 +189,10 @@ func (lost *lostCluster) prepareFounder(home string, members []string, now time.
 		return err
 	}
 	files := security.InHome(home)
-	if err := errors.Join(durable.Create(files.CAKey, lost.caKey), durable.Create(files.CA, []byte(lost.CAs))); err != nil {
+	if err := durable.Create(files.CAKey, lost.caKey); err != nil {
+		return err
+	}
+	if err := durable.Create(files.CA, []byte(lost.CAs)); err != nil {
 		return err
 	}
 	return manager.PermitRestoring(home, state)
