@@ -30,7 +30,7 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, &Problem{File: file, Message: "no such file",
-			Hint: "run this on a member's host, or specify the folder that holds config.toml with --home; " +
+			Hint: "specify the folder that holds config.toml with --home, or go to a member's host; " +
 				"on a new host, run roundtable init --start"}
 	case err != nil:
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
