@@ -62,13 +62,15 @@ func TestFewStepsAreRunnableAtATime(t *testing.T) {
 	var q Queue
 	var clients sync.WaitGroup
 	var most atomic.Uint64
+	var begun atomic.Int32
 	for range clientCount {
 		clients.Go(func() {
+			begun.Add(1)
 			runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-			for step := range steps {
+			for range steps {
 				q.Yield()
 				metrics.Read(runnable)
-				if step > 0 { // at first, clients are runnable because they have not begun
+				if begun.Load() == clientCount { // a client that has not begun is runnable too
 					most.Store(max(most.Load(), runnable[0].Value.Uint64()))
 				}
 				keepBusy(cost)
