@@ -49,6 +49,7 @@ var allowedUses = map[string][]string{
 	// The journals and temporary copies of operations.
 	"dropImage": {"os.RemoveAll(j.Image)", "os.Remove(filepath.Dir(j.Image))"},
 	"trial":     {"os.RemoveAll(dir)", "os.RemoveAll(dir)"},
+	"PutRecord": {"os.Remove(j.Record.File)"},
 	"forget": {
 		"os.Remove(path)", "os.RemoveAll(b.paths.Data(nodedata.StagingFolder, id))", "os.RemoveAll(b.trialFolder(id))",
 		"os.RemoveAll(b.sourcePath(id))", "os.Remove(b.paths.Journal(operationsFolder, id))",
