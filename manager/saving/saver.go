@@ -148,8 +148,8 @@ func (s *Saver) step(ctx context.Context) {
 		return
 	}
 	s.tried = current
-	var result outcome
-	if result.err = err; err == nil {
+	result := outcome{err: err}
+	if err == nil {
 		result = s.save(ctx, ca, due)
 	}
 	if ctx.Err() == nil {

@@ -60,6 +60,10 @@ type Options struct {
 // Signs reports whether the described member needs the producer's key.
 func (opts Options) Signs() bool { return !opts.Witness && !opts.Reader && !opts.NoProducer }
 
+func (opts Options) foundsNewCluster() bool { return opts.Join == "" && !opts.restores() }
+
+func (opts Options) lacksProducers() bool { return len(opts.Producers) == 0 && !opts.NoProducer }
+
 // Check validates the flags and fills in defaults, before anything is written.
 func (opts *Options) Check() error {
 	seeHelp := "see: roundtable init --help"
@@ -93,7 +97,7 @@ func (opts *Options) Check() error {
 	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
 		return exit.Usagef("give the producers a cluster of their own",
 			"--no-producer cannot be combined with --producers, --key-file or --demo-chain")
-	case opts.Join == "" && !opts.restores() && (opts.Cluster == "" || (len(opts.Producers) == 0 && !opts.NoProducer)):
+	case opts.foundsNewCluster() && (opts.Cluster == "" || opts.lacksProducers()):
 		return exit.Usagef("for relays and API nodes, use --no-producer",
 			"--cluster and --producers are missing: specify the cluster's name and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
@@ -139,7 +143,7 @@ func (opts Options) Validate() error {
 		return err
 	}
 	m := opts.spec(opts.Home, opts.ID, opts.Advertise)
-	if opts.Join == "" && opts.restores() {
+	if opts.foundsFromRecord() {
 		return m.withUnknownCluster().check()
 	}
 	if opts.Join == "" {
