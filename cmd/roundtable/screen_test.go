@@ -124,3 +124,13 @@ func TestTakeoverNeedsMoreThanAYWhileTheOtherNodeIsSeen(t *testing.T) {
 		}
 	}
 }
+
+func TestNoTakeoverWhileItIsUnknownWhetherTheClusterIsHeld(t *testing.T) {
+	f := newFakeAPI(t)
+	delete(f.reply, "GET /cluster")
+	f.on("POST /cluster/takeover", wire.TakenOver{})
+	code, shown := newTerminal(t, 24, 80).run(nil, "takeover", "--yes", "--server", f.URL)
+	if code == exit.OK || f.changed() {
+		t.Errorf("got exit %d and\n%s\nwant a failure without a takeover", code, shown)
+	}
+}

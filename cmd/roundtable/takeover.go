@@ -39,9 +39,10 @@ does for "roundtable handoff".`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		o, err := cl.Overview(cmd.Context())
-		if err == nil { // the request below reports any error
-			warnAboutFinalityVote(con, o)
+		if err != nil {
+			return err
 		}
+		warnAboutFinalityVote(con, o)
 		if err := printHold(cmd.Context(), con, cl, o); err != nil {
 			return err
 		}
