@@ -87,7 +87,10 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 				}
 				restoreFlags := ""
 				if o, err := overview(); err == nil && o.Hold != nil && o.Hold.Record != "" {
-					restoreFlags = " --restore URL --env-file FILE --ca-key FILE --key-file FILE"
+					restoreFlags = " --restore URL --env-file FILE --ca-key FILE"
+					if !o.NoProducer {
+						restoreFlags += " --key-file FILE"
+					}
 				}
 				if name := instance.Of(localHome(cl)); name != instance.Default {
 					w.Raw("    ", "roundtable instance add "+name.String())
