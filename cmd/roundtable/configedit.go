@@ -92,11 +92,20 @@ func editText(ctx context.Context, con *console, text string) (path string, err 
 	editor.Stdout = con.stderr // stdout may be meant for a program
 	editor.Stderr = con.stderr
 	if err := editor.Run(); err != nil {
-		_ = os.Remove(f.Name()) // an editor that fails means "discard"
+		keepIfEdited(con, f.Name(), text)
 		return "", exit.New(exit.Failed, fmt.Sprintf("nothing was changed, because the editor %s failed: %v", name, err),
 			"name another one in the variable EDITOR")
 	}
 	return f.Name(), nil
+}
+
+// keepIfEdited removes a file that still has its original text. An editor may fail after the user has saved.
+func keepIfEdited(con *console, path, original string) {
+	if saved, err := os.ReadFile(path); err == nil && string(saved) == original {
+		_ = os.Remove(path) // the editor's failure matters more
+		return
+	}
+	con.err.Line("your version is in %s", hint.Quote(path))
 }
 
 // replaceOverlay shows what a text changes in the current overlay, asks, and stores it unless that is outdated by then.

@@ -51,8 +51,13 @@ func TestConfigEdit(t *testing.T) {
 	if text := kit.ReadFile(t, strings.Fields(kept)[0]); !strings.Contains(text, "max-clients = 55") {
 		t.Errorf("the refused version was not kept: %q", text)
 	}
-	if out, err := b.edit(`echo nonsense > "$1"; exit 1`); err == nil || b.on(m1, "config", "get", "overlay") != "max-clients = 44\n" {
+	out, err = b.edit(`echo 'max-clients = 66' > "$1"; exit 1`)
+	_, kept, isKept := strings.Cut(out, "your version is in ")
+	if err == nil || b.on(m1, "config", "get", "overlay") != "max-clients = 44\n" {
 		t.Errorf("a failed editor: got %v and %q, want nothing changed", err, out)
+	}
+	if !isKept || kit.ReadFile(t, strings.Fields(kept)[0]) != "max-clients = 66\n" {
+		t.Errorf("what a failed editor had saved was not kept: %q", out)
 	}
 
 	b.on(m1, "config", "revert", first, "--yes", "--wait=false")
