@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"roundtable/api/wire"
@@ -18,9 +19,10 @@ const (
 	noSaverText = "no running member has both the CA key and a repository"
 )
 
-// savingReport sums up the members' reports. known is false if no member has a repository.
+// savingReport sums up the members' reports. One member's problem counts until another has saved in its place. known is
+// false if no member has a repository.
 func (s *Snapshot) savingReport() (sum health.Record, known bool) {
-	works := false
+	var working []health.Record
 	for _, id := range s.State.MemberIDs() {
 		p := s.Peers[id]
 		r := p.Report.Record
@@ -32,10 +34,10 @@ func (s *Snapshot) savingReport() (sum health.Record, known bool) {
 			sum.Problem = id + ": " + r.Problem
 			sum.Since = r.Since
 		case r.CanSave && r.Problem == "":
-			works = true
+			working = append(working, r)
 		}
 	}
-	if works {
+	if slices.ContainsFunc(working, func(r health.Record) bool { return r.Saved >= sum.Since }) {
 		return health.Record{CanSave: true, Saved: sum.Saved}, known
 	}
 	if sum.Problem == "" {
