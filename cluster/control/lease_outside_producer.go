@@ -179,13 +179,10 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 
 // TakeOverGivingUp is TakeOver for nodes that lack our blocks, if block is the one at stake. 0 gives up none.
 func (m *Manager) TakeOverGivingUp(ctx context.Context, block uint32, key string) (uint64, error) {
-	switch s, _ := m.cluster.View(); {
-	case health.HasNewerRecord(s, m.cluster.Peers()):
-		return 0, refuseTakeOver("the repository has a newer record than the one that this cluster was restored from, "+
-			"so the old hosts may be running, and tokens or jobs may have changed",
-			"stop the old hosts; then stop these members, empty their homes, and restore again; "+
-				"to use this record nevertheless, add --record "+s.Hold.Record)
-	case s.Hold != nil && s.Cluster.NoProducer:
+	if err := m.checkRestoredRecord(ctx); err != nil {
+		return 0, err
+	}
+	if s, _ := m.cluster.View(); s.Hold != nil && s.Cluster.NoProducer {
 		return m.cluster.Propose(ctx, fsm.EndHold{Hold: s.Hold.Index}, key)
 	}
 	wait, cancel := context.WithTimeout(ctx, takeOverTimeout)

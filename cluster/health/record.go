@@ -16,8 +16,8 @@ type Look int
 
 // The values of Look.
 const (
-	LookNone       Look = iota // it has no repository or no TLS, or its release predates this field
-	LookPending                // it has not asked since its start
+	LookNone       Look = iota // it has no repository to ask or no TLS, or its release predates this field
+	LookPending                // it has not asked since its start, or the repository of a hold does not answer
 	LookDone                   // it has asked, and learned of none; a repository may have failed to answer
 	LookSuperseded             // another cluster has taken over
 	LookOutdated               // the cluster is held, and there is a newer record than the one it was restored from
@@ -34,14 +34,22 @@ func countLooks(s *fsm.State, peers map[string]Peer) map[Look]int {
 	return count
 }
 
+// awaitsLook reports whether a member has yet to learn what none has learned.
+func awaitsLook(count map[Look]int) bool { return count[LookPending] > 0 && count[LookDone] == 0 }
+
 // MayBeSuperseded reports whether jobs, plans and sweeps must wait, because a hold may be about to begin. Old hosts that
 // return have overdue work, which would start before their first look. The restart of one member delays nothing.
 func MayBeSuperseded(s *fsm.State, peers map[string]Peer) bool {
 	count := countLooks(s, peers)
-	return count[LookSuperseded] > 0 || (count[LookPending] > 0 && count[LookDone] == 0)
+	return count[LookSuperseded] > 0 || awaitsLook(count)
 }
 
 // HasNewerRecord reports whether a held cluster was restored from a record that is no longer the newest.
 func HasNewerRecord(s *fsm.State, peers map[string]Peer) bool {
 	return s.Hold != nil && s.Hold.NewestIn != "" && (s.Hold.Later != 0 || countLooks(s, peers)[LookOutdated] > 0)
+}
+
+// MayHaveNewerRecord reports whether the answer of HasNewerRecord is not known yet.
+func MayHaveNewerRecord(s *fsm.State, peers map[string]Peer) bool {
+	return s.Hold != nil && s.Hold.NewestIn != "" && !HasNewerRecord(s, peers) && awaitsLook(countLooks(s, peers))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -59,13 +60,18 @@ func (l look) hasAnswer(repository string) bool {
 
 // summary returns what a member reports of a look that has found no later generation. hold may be nil.
 func (l look) summary(hold *fsm.Hold) health.Look {
-	if !canLook(l.settings) {
+	switch {
+	case !canLook(l.settings):
 		return health.LookNone
+	case hold == nil || hold.NewestIn == "":
+		return health.LookDone
+	case !slices.Contains(l.settings.Backup.Writable(), hold.NewestIn):
+		return health.LookNone
+	case !l.hasAnswer(hold.NewestIn):
+		return health.LookPending
 	}
-	if hold != nil && hold.NewestIn != "" {
-		if restored, _ := record.ParseName(hold.Record); l.found[hold.NewestIn].Number > restored.Number {
-			return health.LookOutdated
-		}
+	if restored, _ := record.ParseName(hold.Record); l.found[hold.NewestIn].Number > restored.Number {
+		return health.LookOutdated
 	}
 	return health.LookDone
 }
@@ -83,8 +89,8 @@ func (s *Saver) look(ctx context.Context, maxAge time.Duration) look {
 		query:    record.Query{Origin: cmp.Or(state.Generation.Origin, s.cfg.Cluster.Origin()), Generation: state.Generation.Number},
 		settings: s.cfg.Settings(), started: s.cfg.Now(), lastAnswer: last.lastAnswer, later: last.later,
 	}
-	sameQuestion := next.query.Generation == last.query.Generation && next.settings == last.settings
-	if sameQuestion && last.isCurrent(next.started, maxAge) {
+	sameCluster := next.query.Origin == last.query.Origin && next.query.Generation == last.query.Generation
+	if sameCluster && next.settings == last.settings && last.isCurrent(next.started, maxAge) {
 		return last
 	}
 	if canLook(next.settings) {

@@ -282,3 +282,21 @@ func TestWorkWaitsForTheFirstLook(t *testing.T) {
 		}
 	})
 }
+
+func TestARepositoryThatIsAwayConfirmsNoRestoredRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		wantLook := func(want health.Look, edit func(s *fsm.State)) {
+			t.Helper()
+			w.change(edit)
+			w.wantRecords(heldLookInterval+2*tick, 0)
+			if got := w.saver.Report().Look; got != want {
+				t.Errorf("got the look %d, want %d", got, want)
+			}
+		}
+		wantLook(health.LookDone, func(s *fsm.State) { s.Hold = &fsm.Hold{NewestIn: "main"} })
+		wantLook(health.LookPending, func(*fsm.State) { w.away = true })
+		wantLook(health.LookNone, func(s *fsm.State) { s.Hold = &fsm.Hold{NewestIn: "removed"} })
+		wantLook(health.LookDone, func(s *fsm.State) { s.Hold = &fsm.Hold{} })
+	})
+}
