@@ -225,7 +225,7 @@ func (o *options) readConfig() error {
 	if err != nil {
 		return err
 	}
-	lines, err := nodeargs.ParseINI(string(text))
+	lines, err := nodeargs.ParseINIExactly(string(text))
 	if err != nil {
 		return &optionError{thrown: "Throw location unknown (consider using BOOST_THROW_EXCEPTION)", dynamic: "boost::program_options::invalid_config_file_syntax",
 			message: "the options configuration file contains an invalid line"}
